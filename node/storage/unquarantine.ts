@@ -116,7 +116,7 @@ function resolveNumber(directory: string, requested: number | null): number {
     );
   }
   if (numbers.includes(number)) return number;
-  const available = numbers.length === 0 ? 'none' : `${numbers.join(', ')}`;
+  const available = numbers.length === 0 ? 'none' : numbers.join(', ');
   throw new UnquarantineError(
     `quarantined store ${number} not found in ${directory} (available: ${available})`,
   );

@@ -1,6 +1,6 @@
 /** Settings that several programs share, or that the launcher forwards to the controller and the workers. */
 import { stringSetting, enumSetting, listSetting, SettingError } from './setting.js';
-import { auditLevels } from '../access/audit-log.js';
+import { auditLevels } from '../access/auth-mode.js';
 import { readModes } from '../../core/replication/primary/read-lease.js';
 
 /** The setting with which an administrator confirms data loss, using a token from the controller's status. */

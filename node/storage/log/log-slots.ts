@@ -219,7 +219,7 @@ export class LogSlots {
   }
 
   /** Flags the partition's entries after `seq`, which are in `records`, as truncated in the file. */
-  truncate(records: readonly number[], partition: number, seq: number): void {
+  markTruncated(records: readonly number[], partition: number, seq: number): void {
     this.close();
     for (const record of new Set(records)) {
       const [slot = 0] = this.locate(record).slots;

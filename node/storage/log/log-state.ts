@@ -253,7 +253,7 @@ export class LogState implements LogTransaction {
       for (const record of records) index.push(record);
       index.skipTo(lastSeq);
     });
-    this.slots.truncate(records, partition, seq);
+    this.slots.markTruncated(records, partition, seq);
     this.pendingReleases.push(() => records);
     this.changed = true;
   }

@@ -320,7 +320,7 @@ describe('backup failure handling', () => {
     const withoutTail = source.manifest(positions, []);
     expect(finished?.files).toHaveLength(1);
     await publishManifest(source.target, source.backupFolder, Buffer.from(JSON.stringify(withoutTail)));
-    await expect(restoredState(source, 0)).rejects.toThrow('the positions 2 to 3 are missing');
+    await expect(restoredState(source, 0)).rejects.toThrow('Entries 2 to 3 of partition 0 are missing');
   });
 
   it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {

@@ -86,7 +86,7 @@ it('rejects a missing or wrong private key before the restore starts', async () 
   const stranger = seenWith(source, (await generateAgeKeyPair()).identity);
   await expect(checkKeys(stranger)).rejects.toThrow('does not match any recipient');
   await checkKeys(seenWith(source, pair.identity));
-  expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('cannot be read (KVORUM_BACKUP_IDENTITY)');
+  expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('decryption key (KVORUM_BACKUP_IDENTITY)');
   expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is not a valid age public key');
 });
 

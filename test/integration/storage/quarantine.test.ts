@@ -96,7 +96,7 @@ describe('crash between the two file renames', () => {
     await fill('a1', 'b2');
     quarantineLocalStore(folder, 'c', 'w');
     interrupt('table.db.disowned-1', 'table.db', 'take-back-1');
-    expect(runPendingUnquarantine(folder)).toEqual({ number: 1, putAside: [] });
+    expect(runPendingUnquarantine(folder)).toEqual({ number: 1, quarantinedFiles: [] });
     expect(await present()).toBe('a1');
     expect(runPendingUnquarantine(folder)).toBeNull();
   });
@@ -117,7 +117,7 @@ describe('unquarantine', () => {
   it('works when there is no active local store', async () => {
     await fill('a1');
     quarantineLocalStore(folder, 'c', 'w', 'kept');
-    expect(unquarantine(folder, null)).toEqual({ number: 1, putAside: [] });
+    expect(unquarantine(folder, null)).toEqual({ number: 1, quarantinedFiles: [] });
     expect(await present()).toBe('a1');
   });
 
@@ -141,7 +141,7 @@ describe('unquarantine', () => {
     expect(runPendingUnquarantine(folder)).toBeNull();
     expect(requestUnquarantine(folder, null)).toBe(3);
     await deleteQuarantinedStore(folder, 3);
-    expect(() => runPendingUnquarantine(folder)).toThrow('there are 2');
+    expect(() => runPendingUnquarantine(folder)).toThrow('available: 2');
     expect(runPendingUnquarantine(folder)).toBeNull();
     expect(await present()).toBe('a1');
   });
@@ -179,9 +179,9 @@ describe('unquarantine', () => {
     await fill('a1', 'b2', 'c3');
     expect(() => unquarantine(path.join(folder, 'none'), null)).toThrow('does not exist');
     expect(existsSync(path.join(folder, 'none'))).toBe(false);
-    expect(() => unquarantine(folder, 7)).toThrow('there are 1, 2');
+    expect(() => unquarantine(folder, 7)).toThrow('available: 1, 2');
     renameSync(path.join(folder, 'table.db.disowned-1'), path.join(folder, 'elsewhere'));
-    expect(() => unquarantine(folder, 1)).toThrow('there are 2');
+    expect(() => unquarantine(folder, 1)).toThrow('available: 2');
     writeFileSync(path.join(folder, 'log.db.disowned-2'), 'no database');
     expect(() => unquarantine(folder, 2)).toThrow('cannot be read');
     expect(await present()).toBe('c3');

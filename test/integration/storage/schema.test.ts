@@ -114,7 +114,7 @@ describe('refreshView', () => {
     new LogFile(database, identity);
     database.exec('DROP VIEW entries; CREATE VIEW entries AS SELECT 1');
     const before = schemaOf(database);
-    expect(() => new LogFile(database, { ...identity, clusterId: 'd' })).toThrow('of cluster c');
+    expect(() => new LogFile(database, { ...identity, clusterId: 'd' })).toThrow('belongs to cluster c');
     expect(schemaOf(database)).toBe(before);
     new LogFile(database, identity);
     expect(schemaOf(database)).toContain('RECURSIVE');

@@ -29,7 +29,7 @@ export function targetCases(open: () => Promise<BackupTarget>, workDirectory: ()
     const damaged = 'c/life/backups/2026-01-02T00-00-00Z';
     await target.put(`${damaged}/manifest.json`, Buffer.from(manifestOf('2', 2).slice(0, 40)));
     expect(await findBackups(target)).toMatchObject({
-      found: [{ folder: 'c/life/backups/1' }],
+      found: [{ directory: 'c/life/backups/1' }],
       unreadable: [damaged],
     });
   });

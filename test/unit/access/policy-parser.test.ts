@@ -31,7 +31,7 @@ describe('an access policy file', () => {
   });
 
   it.each([
-    ['', 'no document of the kind KvorumAccess'],
+    ['', 'no KvorumAccess document'],
     ['a: [', 'Flow sequence'],
     ['just text', 'the document: Invalid input: expected object'],
     ['kind: KvorumCluster', 'apiVersion: Invalid input: expected "kvorum.dev/v1alpha1"'],
@@ -99,7 +99,7 @@ describe('the serialized access policy', () => {
     expect(serializePolicy({ mode: 'enforce', grants: grants.toReversed(), issuers })).toBe(text);
     expect(parsePolicy(text)).toEqual({
       rules: { mode: 'enforce', grants: grants.toReversed(), issuers },
-      leftOut: [],
+      skipped: [],
     });
   });
 

@@ -126,13 +126,13 @@ describe('FrameParser', () => {
   it('rejects an oversized frame before its payload arrives', () => {
     const parser = new FrameParser(1_000);
     const bytes = Uint8Array.of(...preamble('stream'), 0x7f, 0xff, 0xff, 0xff);
-    expect(() => parser.push(bytes, () => true)).toThrow(/over 1000/);
+    expect(() => parser.push(bytes, () => true)).toThrow(/limit of 1000/);
   });
 
   it('rejects another format version and another protocol', () => {
     const other = preamble('stream');
     other[5] = 9;
-    expect(() => parse([other])).toThrow(/format 9/);
+    expect(() => parse([other])).toThrow(/format version 9/);
     expect(() => parse([new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n')])).toThrow(
       /not a Kvorum peer connection/,
     );
@@ -179,7 +179,7 @@ describe('OutgoingFrames', () => {
     expect(() => outgoing.message(u32, -1, 100)).toThrow(WireError);
     outgoing.message(u32, 5, 100);
     expect(() => outgoing.message(u32, -1, 100)).toThrow(WireError);
-    expect(() => outgoing.message(u32, 6, 2)).toThrow(/over 2/);
+    expect(() => outgoing.message(u32, 6, 2)).toThrow(/limit of 2/);
     const [frame] = parse([taken(outgoing)]);
     expect(frame).toEqual(Uint8Array.of(0, 0, 0, 1, 0, 0, 0, 5));
   });

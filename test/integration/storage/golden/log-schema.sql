@@ -28,9 +28,9 @@ CREATE TABLE replicas (
   base_seq INTEGER NOT NULL,
   commit_seq INTEGER NOT NULL,
   copy_number INTEGER NOT NULL,
-  -- What records with a lower number hold of this partition counts no more.
+  -- Entries of this partition in records with a lower number are dead.
   first_record INTEGER NOT NULL,
-  -- Emptied because of damage, and not filled since.
+  -- The log was discarded because of corruption and has not been rebuilt.
   forgotten INTEGER NOT NULL,
   acks TEXT NOT NULL,
   checksum INTEGER NOT NULL
@@ -39,7 +39,7 @@ CREATE TABLE replicas (
 CREATE TABLE runs (
   boot_count INTEGER PRIMARY KEY,
   run_id TEXT NOT NULL,
-  -- Position of the store when the run began.
+  -- Position of the local store when the boot started.
   begun_at INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;

@@ -27,11 +27,11 @@ CREATE TABLE replies (
 CREATE TABLE reply_blocks (
   id INTEGER PRIMARY KEY,
   slot INTEGER NOT NULL,
-  -- Position and log time of the newest reply in it.
+  -- Position and log time of the latest idempotency record in the block.
   last_seq INTEGER NOT NULL,
   log_time REAL NOT NULL,
   reply_count INTEGER NOT NULL,
-  -- Of each idempotency key, four bytes.
+  -- A four-byte hash of each idempotency key.
   hashes BLOB NOT NULL,
   replies TEXT NOT NULL,
   checksum INTEGER NOT NULL,
@@ -65,7 +65,7 @@ CREATE TABLE stages (
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
   store_id TEXT NOT NULL,
-  -- Changed by each checkpoint: writing it syncs all that was written before.
+  -- Incremented by each checkpoint, whose commit syncs all earlier transactions.
   checkpoints INTEGER NOT NULL
 ) STRICT;
 
