@@ -25,7 +25,8 @@ export const writePauseMs = 50;
 /** The longest pause that the controller may request after a shorter one has expired too early. */
 export const maxWritePauseMs = 2_000;
 /**
- * A worker's rejection reason when its pause expired before the controller ended it. Part of the protocol.
+ * A worker's rejection reason when its pause expired before the controller ended it. Part of the protocol:
+ * workers of other releases send this exact text, so it must not change.
  */
 export const writePauseExpiredReason = 'it had to let its writes go';
 /** How long a worker tries to confirm its positions after writes have resumed. */

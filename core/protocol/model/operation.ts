@@ -37,7 +37,7 @@ export interface WriteOperation {
   idempotencyKey: string;
   /** W3C `traceparent` of the calling span, if any. It does not affect the outcome. */
   trace?: string;
-  /** Cached `keyText` of the key, set on the first lookup. */
+  /** Cached `toKeyString` of the key, set on the first lookup. */
   keyText?: string;
   /** The decoded `value` of a transaction. */
   transaction?: Transaction;
@@ -133,7 +133,7 @@ export interface ReadOperation {
   minVersion: Version | null;
   /** True if the value is not needed (HEAD). */
   headOnly: boolean;
-  /** Cached `keyText` of the key, set on the first lookup. */
+  /** Cached `toKeyString` of the key, set on the first lookup. */
   keyText?: string;
 }
 

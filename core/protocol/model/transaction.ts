@@ -49,7 +49,7 @@ const operation = struct({
    * - `endTied` deletes a dependent key of the owner in the value.
    * - `limit` sets a TTL of `by` milliseconds if an earlier operation created the key.
    *
-   * Queue operations (see `replication/primary/jobs.ts`). The key of the first two is the queue's name:
+   * Queue operations (see `replication/primary/queue-operations.ts`). The key of the first two is the queue's name:
    *
    * - `append` adds a job that is delayed by `by` milliseconds.
    * - `claim` delivers a job for `by` milliseconds. The value is the retry policy.

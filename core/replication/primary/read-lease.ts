@@ -3,7 +3,7 @@
  * quorum has acknowledged a request that was sent after the read arrived.
  *
  * Leases require a clock that never stops. A hypervisor that pauses a VM stops both of its clocks, which
- * cannot be detected locally. In such environments, use the `confirmed` read mode.
+ * cannot be detected locally. In such environments, use the `quorum` read mode.
  */
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
@@ -11,7 +11,7 @@ import { hasQuorumWhere, type Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
 /**
- * The read modes: `lease` serves reads under a read lease, and `confirmed` requires a quorum round for every
+ * The read modes: `lease` serves reads under a read lease, and `quorum` requires a quorum round for every
  * read.
  */
 export const readModes = ['lease', 'quorum'] as const;

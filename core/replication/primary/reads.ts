@@ -165,7 +165,7 @@ function isReady(replica: Replica, leader: Leader, read: PendingRead, leased: bo
 }
 
 /**
- * Returns the `keyText` of an operation's key. It is cached, because it is needed both before and after the
+ * Returns the `toKeyString` of an operation's key. It is cached, because it is needed both before and after the
  * table read.
  */
 export function operationKeyString(operation: Operation): string {

@@ -21,7 +21,7 @@ import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { QuarantinedStore } from '../../protocol/model/quarantine.js';
 import type { Leader } from './leader.js';
 
-/** The parts of `Context` that `DiskPressure` uses. */
+/** The parts of `ReplicaContext` that `DiskPressure` uses. */
 interface Dependencies {
   readonly now: number;
   readonly limits: Limits;

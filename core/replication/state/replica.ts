@@ -81,7 +81,7 @@ export interface Replica {
   stalled: boolean;
   /** The commit position that was last recorded in the log. */
   notedSeq: number;
-  /** Offset of the partition's log time from `Context.awakeMs`, or -Infinity if the log time is unknown. */
+  /** Offset of the partition's log time from `ReplicaContext.awakeMs`, or -Infinity if the log time is unknown. */
   logTimeAtZero: number;
   /**
    * The position that all voters and learners have reached, according to the leader. No replica needs earlier

@@ -17,7 +17,7 @@ const queuesMax = 16;
 
 /** The cached unclaimed jobs of one queue. */
 export class UnclaimedJobs {
-  /** The keys of the jobs, as sorted `keyText` strings. */
+  /** The keys of the jobs, as sorted `toKeyString` strings. */
   private free: string[] = [];
 
   /** @param unread - The key from which the queue has not been read yet, or null if all of it has. */
