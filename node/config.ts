@@ -110,7 +110,7 @@ const program = {
 };
 
 /** Validates the settings. Returns one message per problem. */
-export function validateWorkerSettings(values: WorkerSettingValues): string[] {
+function validateWorkerSettings(values: WorkerSettingValues): string[] {
   const problems = [
     ...limitsFromSettings(values).problems,
     ...validateClusterKeySettings(values),

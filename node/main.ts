@@ -3,18 +3,18 @@
  * and the client API, and shuts down gracefully. This is the composition root: the only module that selects
  * the adapters for the ports.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { readWorkerConfiguration, type WorkerConfiguration } from './config.js';
 import { createAuthorizer } from './rest/auth/create-authorizer.js';
 import { createApi, type Api } from './rest/api.js';
-import { createClientTls } from './rest/server/create-client-tls.js';
+import { createClientTls } from './rest/server/client-tls.js';
 import { createOpsServer } from './rest/ops-server.js';
 import { registerGatewayMetrics } from './rest/api-metrics.js';
 import { createBackupHandlers, createKeyRestoreSupervisor, createRestorer } from './backup/create-hosts.js';
 import { Gateway } from './cluster/coordinator/gateway.js';
 import { TcpControllers } from './cluster/peers/tcp-controllers.js';
 import { TcpListener } from './cluster/peers/tcp-listener.js';
-import { TcpPeers } from './cluster/peers/tcp-peers.js';
-import { createGatewayTransport } from './cluster/peers/gateway-transport.js';
+import { createGatewayTransport, TcpPeers } from './cluster/peers/tcp-peers.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
 import { monitorFreeSpace } from './storage/free-space-monitor.js';
 import { PolicyFile } from './storage/policy-file.js';
@@ -25,13 +25,14 @@ import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
 import { SharedInbox } from './cluster/peers/peer-inbox.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
 import type { LocalStoreRestorer } from './backup/restore/store-restorer.js';
-import { TracedReplicas } from './telemetry/traces/traced-replicas.js';
-import { TracedBackend } from './telemetry/traces/traced-requests.js';
-import { registerStorageMetrics } from './telemetry/metrics/storage-collector.js';
-import { registerWorkerMetrics } from './telemetry/metrics/worker-collector.js';
-import { PendingReconfigurations } from './telemetry/status/pending-reconfigurations.js';
+import { traceBackend, traceReplicas } from './telemetry/tracing.js';
+import { registerStorageMetrics, registerWorkerMetrics } from './telemetry/metrics/worker-collector.js';
+import {
+  createStatusProviders,
+  createWorkerProbes,
+  PendingReconfigurations,
+} from './telemetry/status/status-providers.js';
 import { RejectedConfiguration } from './telemetry/status/rejected-configuration.js';
-import { createWorkerProbes, createStatusProviders } from './telemetry/status/status-providers.js';
 import { Worker } from './replica/worker.js';
 import { LatencyHistory } from '../core/status-snapshot/latency-history.js';
 import {
@@ -152,7 +153,8 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     peers,
     queuedTo: (peer) => peers.loadOf(peer)?.urgentBytes ?? 0,
     controllers,
-    ...{ access: policyFile, rejectedConfiguration: rejected.kinds },
+    access: policyFile,
+    rejectedConfiguration: rejected.kinds,
     restorer,
     backups: createBackupHandlers({
       id,
@@ -174,7 +176,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     id,
     limits,
     clock,
-    local: tracer === null ? worker : new TracedReplicas(worker, tracer, clock),
+    local: tracer === null ? worker : traceReplicas(worker, tracer, clock),
     traces: tracer !== null,
     ...createGatewayTransport(peers),
     defer: endOfTick.defer,
@@ -182,8 +184,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   });
   const ticker = createTicker(worker, gateway);
   const inbox: SharedInbox = new SharedInbox(worker, gateway, () => ticker.wake());
-  const own = { runId, store, worker, gateway, restorer };
-  const components = { ...own, ticker, peers, controllers, tracer, keys };
+  const components = { runId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
   await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
 }
 
@@ -254,7 +255,7 @@ async function serve(
   registerGatewayMetrics(metrics, gateway);
   const api = createApi({
     workerId: id,
-    store: tracer === null ? gateway : new TracedBackend(gateway, tracer, clock),
+    store: tracer === null ? gateway : traceBackend(gateway, tracer, clock),
     statusProviders: createStatusProviders(sources),
     probes: createWorkerProbes(sources),
     limits,
@@ -373,12 +374,12 @@ function installShutdown(
     worker.leave();
     // Wait until the ring lists other primaries. A worker that has only stopped serving is still needed as a
     // voter while its successor is selected.
-    while (handOver && isPrimaryOfAny(worker.ring())) await pause(handoverPollMs);
+    while (handOver && isPrimaryOfAny(worker.ring())) await sleep(handoverPollMs);
   });
   shutdown.addStep('wait for load balancers', values.shutdownDelayMs + stepTimeoutMs, async () => {
-    await pause(handOver ? values.shutdownDelayMs : 0);
+    await sleep(handOver ? values.shutdownDelayMs : 0);
     // If the process was starved of CPU, the timer above can fire before pending requests have been read.
-    for (let turn = 0; turn < finalIterations; turn += 1) await pause(1);
+    for (let turn = 0; turn < finalIterations; turn += 1) await sleep(1);
   });
   let apiClosed: Promise<void> | undefined;
   const closeApi = () => (apiClosed ??= api.close(responseTimeoutMs));
@@ -408,8 +409,4 @@ function installShutdown(
 
 function isPrimaryOfAny(ring: RingRecord | null): boolean {
   return ring?.partitions.some(({ primary }) => primary.id === id) ?? false;
-}
-
-function pause(durationMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, durationMs));
 }

@@ -20,23 +20,12 @@ import type {
   PeerBoot,
   RecoveredLocalStore,
 } from '../core/protocol/messages/log-command.js';
-import type {
-  ReadOperation,
-  ReadOutcome,
-  Row,
-  WriteOperation,
-  WriteOutcome,
-} from '../core/protocol/model/operation.js';
+import type { ReadOperation, Row, WriteOperation } from '../core/protocol/model/operation.js';
 import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
-import type { ChangesOutcome, ChangesRead } from '../core/protocol/messages/change-feed-message.js';
-import type {
-  HistoryQuery,
-  HistoryResult,
-  HistoryReadOutcome,
-  HistoryRead,
-} from '../core/protocol/messages/history.js';
+import type { ChangesRead } from '../core/protocol/messages/change-feed-message.js';
+import type { HistoryQuery, HistoryRead, HistoryResult } from '../core/protocol/messages/history.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
-import type { RangeOutcome, RangeRead, TableRange } from '../core/protocol/messages/range-read.js';
+import type { RangeRead, TableRange } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
@@ -44,6 +33,9 @@ import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './cluster/watch/change.js';
 import type { Positions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
+import type { ReadCallback, WriteCallback } from '../core/replication/state/effect.js';
+import type { ChangesCallback, HistoryReadCallback } from '../core/replication/primary/change-feed-reads.js';
+import type { RangeCallback } from '../core/replication/primary/range-reads.js';
 
 export type { Clock };
 
@@ -186,30 +178,15 @@ export interface LocalReplicas {
    * outcome is `notApplied` with reason `moved`. `done` is called exactly once, possibly much later, so the
    * caller must enforce the deadline.
    */
-  write(
-    partition: number,
-    epoch: number,
-    operation: WriteOperation,
-    done: (outcome: WriteOutcome) => void,
-  ): void;
+  write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void;
   /** Executes a read as primary, or as any replica if the operation allows it. */
-  read(
-    partition: number,
-    epoch: number,
-    operation: ReadOperation,
-    done: (outcome: ReadOutcome) => void,
-  ): void;
+  read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void;
   /** Reads part of a range from one partition, as of a single point in time. */
-  readRange(partition: number, epoch: number, read: RangeRead, done: (outcome: RangeOutcome) => void): void;
+  readRange(partition: number, epoch: number, read: RangeRead, done: RangeCallback): void;
   /** Reads the committed entries after a position. This worker must be the primary. */
-  readChanges(
-    partition: number,
-    epoch: number,
-    read: ChangesRead,
-    done: (outcome: ChangesOutcome) => void,
-  ): void;
+  readChanges(partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): void;
   /** Reads committed entries from any replica that still has them. */
-  readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
+  readHistory(partition: number, read: HistoryRead, done: HistoryReadCallback): void;
   /** Returns the partition's current log time in milliseconds, or null if this worker is not its primary. */
   logTime(partition: number): number | null;
   /**
@@ -269,8 +246,8 @@ export interface KvBackend {
    * Executes a write. `done` is called exactly once. It is called synchronously only if the write is
    * rejected.
    */
-  write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
-  read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void;
+  write(operation: WriteOperation, done: WriteCallback): void;
+  read(operation: ReadOperation, done: ReadCallback): void;
   list(query: RangeQuery, done: (result: RangeResult) => void): void;
   /** Reads the version history of a key. */
   history(query: HistoryQuery, done: (result: HistoryResult) => void): void;

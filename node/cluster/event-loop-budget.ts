@@ -47,3 +47,16 @@ export class EventLoopBudget {
     }
   };
 }
+
+/** Returns a function that schedules `run` with `defer`, unless it is scheduled already. */
+export function coalesce(defer: (run: () => void) => void, run: () => void): () => void {
+  let isScheduled = false;
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    defer(() => {
+      isScheduled = false;
+      run();
+    });
+  };
+}

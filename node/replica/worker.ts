@@ -5,23 +5,17 @@
 import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
 import type { PeerBoot } from '../../core/protocol/messages/log-command.js';
-import type {
-  NotApplied,
-  ReadOperation,
-  ReadOutcome,
-  WriteOperation,
-  WriteOutcome,
-} from '../../core/protocol/model/operation.js';
+import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
-import type { ChangesOutcome, ChangesRead } from '../../core/protocol/messages/change-feed-message.js';
-import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/messages/history.js';
-import type { RangeOutcome, RangeRead } from '../../core/protocol/messages/range-read.js';
+import type { ChangesRead } from '../../core/protocol/messages/change-feed-message.js';
+import type { HistoryRead } from '../../core/protocol/messages/history.js';
+import type { RangeRead } from '../../core/protocol/messages/range-read.js';
 import { quarantineTotals, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
 import { encodeTransactionResult } from '../../core/protocol/model/transaction.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { ClockReading } from '../../core/replication/state/replica-context.js';
 import type { DiskSpace } from '../../core/replication/state/disk-pressure.js';
-import type { Effect } from '../../core/replication/state/effect.js';
+import type { Effect, ReadCallback, WriteCallback } from '../../core/replication/state/effect.js';
 import { ReplicaMachine } from '../../core/replication/replica-machine.js';
 import type { StoredWriteState } from '../../core/replication/primary/writes.js';
 import { hasLease, isServing } from '../../core/replication/primary/read-lease.js';
@@ -36,6 +30,12 @@ import type { LocalReplicas, WorkerInbox, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { ValueBudget } from './value-budget.js';
+import type {
+  ChangesCallback,
+  HistoryReadCallback,
+} from '../../core/replication/primary/change-feed-reads.js';
+import type { RangeCallback } from '../../core/replication/primary/range-reads.js';
+import { notApplied } from '../../core/replication/primary/admission.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -45,11 +45,7 @@ const tooLarge: WriteOutcome = {
   result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
 };
 /** The coordinator retries this reason until the request's deadline. */
-const tooManyValues: WriteOutcome = {
-  type: 'notApplied',
-  reason: 'unavailable',
-  detail: 'too many transactions are reading large values',
-};
+const tooManyValues = notApplied('unavailable', 'too many transactions are reading large values');
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
   reason: 'the idempotency key was used before, and the values that the transaction needs are too large',
@@ -193,12 +189,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     return (storeId === '' ? peerBoots.latest(peer) : peerBoots.of(peer, storeId)) ?? null;
   }
 
-  write(
-    partition: number,
-    epoch: number,
-    operation: WriteOperation,
-    done: (outcome: WriteOutcome) => void,
-  ): void {
+  write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     const { machine } = this;
     if (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done)))
@@ -220,7 +211,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     partition: number,
     epoch: number,
     operation: WriteOperation,
-    respond: (outcome: WriteOutcome) => void,
+    respond: WriteCallback,
   ): void {
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     if (this.lookup.isTooLarge(partition, operation))
@@ -236,12 +227,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
   }
 
-  read(
-    partition: number,
-    epoch: number,
-    operation: ReadOperation,
-    done: (outcome: ReadOutcome) => void,
-  ): void {
+  read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     const { largeReads } = this;
     if (
@@ -255,7 +241,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.read(this.readClocks(), partition, epoch, operation, row, done));
   }
 
-  readRange(partition: number, epoch: number, read: RangeRead, done: (outcome: RangeOutcome) => void): void {
+  readRange(partition: number, epoch: number, read: RangeRead, done: RangeCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     const table = this.options.table.readRange(partition, read);
     if (table === 'corrupt') {
@@ -265,17 +251,12 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.readRange(this.readClocks(), partition, epoch, read, table, done));
   }
 
-  readChanges(
-    partition: number,
-    epoch: number,
-    read: ChangesRead,
-    done: (outcome: ChangesOutcome) => void,
-  ): void {
+  readChanges(partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readChanges(this.readClocks(), partition, epoch, read, done));
   }
 
-  readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void {
+  readHistory(partition: number, read: HistoryRead, done: HistoryReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readPast(this.readClocks(), partition, read, done));
   }
@@ -365,26 +346,13 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 }
 
-const corrupt: NotApplied = {
-  type: 'notApplied',
-  reason: 'moved',
-  detail: 'a row of this replica is corrupt',
-};
-const malformed: NotApplied = {
-  type: 'notApplied',
-  reason: 'unavailable',
-  detail: 'the transaction is malformed',
-};
+const corrupt = notApplied('moved', 'a row of this replica is corrupt');
+const malformed = notApplied('unavailable', 'the transaction is malformed');
 /** The scan's progress is cached, so a retry continues it. */
-const longQueue: NotApplied = {
-  type: 'notApplied',
-  reason: 'unavailable',
-  detail: 'the queue has many claimed jobs, and the search for an unclaimed one has not finished',
-};
+const longQueue = notApplied(
+  'unavailable',
+  'the queue has many claimed jobs, and the search for an unclaimed one has not finished',
+);
 /** The outcome of all requests after `end`, when the local store may already be closed. */
-const shuttingDown: NotApplied = {
-  type: 'notApplied',
-  reason: 'unavailable',
-  detail: 'this worker is shutting down',
-};
+const shuttingDown = notApplied('unavailable', 'this worker is shutting down');
 const notEmpty = { failed: 'The worker already has a ring or data.', found: null, made: null };

@@ -78,15 +78,7 @@ export function createApi(options: ApiOptions): Api {
   let lastConnectionWarningAt = -Infinity;
   const failures = new FailureLog(logger, clock);
   const requests = new ApiMetrics(metrics);
-  const service = new KvService({
-    store,
-    limits,
-    clock,
-    timers,
-    latency,
-    authorizer,
-    metrics: requests,
-  });
+  const service = new KvService({ store, limits, clock, timers, latency, authorizer, metrics: requests });
   const shared = { faults, guard, authorizer, loopbackBypass };
   const http = new HttpServer({
     routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),

@@ -21,7 +21,7 @@ import { TransactionEndpoint } from './routes/transaction-endpoint.js';
 import { keyOperations } from './openapi/key-operations.js';
 import { claimOperations, redriveOperations } from './openapi/queues.js';
 import { pathKey, queryKey } from './openapi/components.js';
-import type { Endpoint } from './endpoint.js';
+import { bodyTooLargeError, type Endpoint } from './endpoint.js';
 import type { RequestHead } from './server/request-head.js';
 import type { SplitTarget } from './key-path.js';
 import { HistoryEndpoint } from './routes/history-endpoint.js';
@@ -29,8 +29,7 @@ import { ExportEndpoint } from './routes/export-endpoint.js';
 import { ListEndpoint } from './routes/list-endpoint.js';
 import { WatchEndpoint } from './routes/watch-endpoint.js';
 import { KvEndpoint } from './routes/kv-endpoint.js';
-import { ClaimEndpoint } from './routes/claim-endpoint.js';
-import { RedriveEndpoint } from './routes/redrive-endpoint.js';
+import { ClaimEndpoint, RedriveEndpoint } from './routes/queue-endpoints.js';
 import type { KvService } from '../service/kv-service.js';
 
 /** The dependencies of endpoints. They have no access to the store except through the service. */
@@ -107,7 +106,7 @@ export class ServedRoute {
         `This path does not support ${head.method}. Use ${this.allow}.`,
       );
     const apiRequest = this.endpoint.accept(head, target);
-    if ((head.contentLength ?? 0) > this.endpoint.bodyBytesMax) throw this.endpoint.bodyTooLarge();
+    if ((head.contentLength ?? 0) > this.endpoint.bodyBytesMax) throw bodyTooLargeError(this.endpoint);
     return apiRequest;
   }
 }

@@ -1,10 +1,12 @@
 /** The interface between HTTP connections and the routes of the data API. */
-import type { KvorumError } from '../../core/errors.js';
+import { KvorumError } from '../../core/errors.js';
 import type { HttpResponse } from '../../platform/http/response.js';
 import type { Caller } from '../service/operation.js';
 import type { ApiRequest } from './request-types.js';
 import type { RequestHead } from './server/request-head.js';
 import type { SplitTarget } from './key-path.js';
+
+export type Respond = (response: HttpResponse) => void;
 
 /** Parses the requests of one route and formats their responses. */
 export interface Endpoint<Request extends ApiRequest = ApiRequest> {
@@ -12,17 +14,19 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   readonly executesCommands?: boolean;
   /** Larger request bodies are rejected, if possible before they are read. */
   readonly bodyBytesMax: number;
-  bodyTooLarge(): KvorumError;
+  /** Returns the error for a larger body. Endpoints that accept no body omit it. */
+  bodyTooLarge?(): KvorumError;
   /** Parses the request head. Throws `KvorumError` if the request can be rejected before its body is read. */
   accept(head: RequestHead, target: SplitTarget): Request;
   /** Parses a body that names keys. The returned request is authorized again. Throws `KvorumError`. */
   complete?(request: Request, body: Uint8Array): Request;
   /** Performs the request and calls `respond` exactly once. `body` must not change afterwards. */
-  perform(
-    method: string,
-    request: Request,
-    body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void;
+  perform(request: Request, caller: Caller, respond: Respond, body: Uint8Array): void;
+}
+
+/** Returns the error for a body that exceeds the endpoint's `bodyBytesMax`. */
+export function bodyTooLargeError(endpoint: Pick<Endpoint, 'bodyBytesMax' | 'bodyTooLarge'>): KvorumError {
+  return (
+    endpoint.bodyTooLarge?.() ?? new KvorumError('unexpected-body', 'This request must not have a body.')
+  );
 }

@@ -1,7 +1,10 @@
 /** Parses header fields and query parameters that several routes share. */
 import { KvorumError } from '../../core/errors.js';
 import type { RequestHead } from './server/request-head.js';
+import { malformedQuery } from '../service/write.js';
+import type { Consistency } from '../../core/protocol/model/operation.js';
 
+const waitSecondsMax = 60;
 const printable = /^[\x20-\x7e]+$/;
 
 /** Returns the `Idempotency-Key` of a request, or '' if it has none. Throws `malformed-header`. */
@@ -27,4 +30,26 @@ export function rejectConditions({
 /** Parses a non-negative decimal number, as programming languages print it. Returns NaN for other text. */
 export function parseDecimal(text: string): number {
   return /^\d+(?:\.\d+)?(?:[eE]-\d+)?$/.test(text) ? Number(text) : NaN;
+}
+
+/** Parses a boolean parameter, which defaults to false. */
+export function parseBooleanParameter(parameters: ReadonlyMap<string, string>, name: string): boolean {
+  const text = parameters.get(name) ?? 'false';
+  if (text !== 'true' && text !== 'false') throw malformedQuery(`${name} must be true or false`);
+  return text === 'true';
+}
+
+/** Parses the `consistency` parameter, which defaults to `linearizable`. */
+export function parseConsistency(parameters: ReadonlyMap<string, string>): Consistency {
+  const text = parameters.get('consistency') ?? 'linearizable';
+  if (text === 'linearizable' || text === 'eventual') return text;
+  throw malformedQuery('consistency must be linearizable or eventual');
+}
+
+/** Parses the `wait` parameter, given in seconds, and returns milliseconds. */
+export function parseWaitMs(text: string): number {
+  const seconds = /^\d{1,2}$/.test(text) ? Number(text) : Infinity;
+  if (seconds > waitSecondsMax)
+    throw malformedQuery(`wait must be a whole number of seconds up to ${waitSecondsMax}`);
+  return seconds * 1_000;
 }

@@ -5,7 +5,7 @@
  */
 import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
-import type { WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
+import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
@@ -16,6 +16,7 @@ import type { Caller, Operation, OperationContext, Tagged } from './operation.js
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
 import { resolveWatch, type WatchCommand, type WatchScope } from './watch/watch-command.js';
+import type { WriteCallback } from '../../core/replication/state/effect.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {
@@ -191,7 +192,7 @@ export class KvService {
     });
   }
 
-  private write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
+  private write(caller: Caller, operation: WriteOperation, done: WriteCallback): void {
     if (caller.traceparent !== null) operation.trace = caller.traceparent;
     this.options.store.write(operation, done);
   }

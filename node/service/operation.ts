@@ -1,9 +1,10 @@
 /** The contract between the service and the operations in `operations/`. */
 import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
-import type { WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
+import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import type { ClaimWaiters } from './claim-waiters.js';
+import type { WriteCallback } from '../../core/replication/state/effect.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
 export interface Tagged {
@@ -42,7 +43,7 @@ export interface OperationContext {
   permits(caller: Caller, permission: RequiredPermission): boolean;
   readonly claimWaiters: ClaimWaiters;
   /** Submits a write to the store as part of the caller's trace. */
-  write(caller: Caller, operation: WriteOperation, done: (outcome: WriteOutcome) => void): void;
+  write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;
   /** Runs and measures one part of a command that was already validated and authorized, such as a batch. */
   run<Command, Result extends Tagged>(
     operation: Operation<Command, Result>,

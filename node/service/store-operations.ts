@@ -24,6 +24,7 @@ import {
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
 import { unconditional, type Condition, type Expiry, type Put, type Write } from './write.js';
+import { notApplied } from '../../core/replication/primary/admission.js';
 
 /** A request that the store could not complete. */
 export type StoreFailure = NotApplied | Extract<WriteOutcome, { type: 'unknown' }>;
@@ -198,6 +199,9 @@ export type Evaluation = CommittedTransaction | TransactionFailure;
 
 /** The result of an operation whose transaction had an outcome that it cannot have. */
 export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the primary returned no result' };
+
+/** The result of a retry whose stored result belongs to another request. */
+export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempotency key was used before');
 
 /**
  * Rejections that return rows. Only conditions and increments cause them, and both require read permission.

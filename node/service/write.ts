@@ -7,8 +7,9 @@ import type { RequiredPermission } from '../../core/access/permissions.js';
 import { KvorumError, type ErrorCode } from '../../core/errors.js';
 import { expiringKeyBytesMax } from '../../core/protocol/model/expiry.js';
 import type { Precondition } from '../../core/protocol/model/operation.js';
-import { hashTagOf } from '../../core/ring/hash.js';
+import { hasHashTag, hashTagOf } from '../../core/ring/hash.js';
 import { malformedBody } from './json-fields.js';
+import { maxQueueNameBytes } from '../../core/protocol/model/queue.js';
 
 /** The state that a key must be in for a write to be applied. */
 export type Condition = Precondition;
@@ -63,6 +64,11 @@ export function validationError(code: ErrorCode, where: string | null, problem: 
     : malformedBody(where, problem);
 }
 
+/** Returns a {@link validationError} for an invalid parameter or combination of parameters. */
+export function malformedQuery(problem: string, where: string | null = null): KvorumError {
+  return validationError('malformed-query', where, problem);
+}
+
 /** Converts a TTL or a delay to milliseconds. Fractions are rounded up, so that nothing expires early. */
 export function secondsToMs(seconds: number): number {
   // `toFixed` removes floating-point noise: 1.1 * 1000 is slightly above 1100.
@@ -77,11 +83,7 @@ export function secondsToMs(seconds: number): number {
  */
 export function toTtlMs(seconds: number, parameter: string): number {
   if (seconds > 0 && seconds <= ttlSecondsMax) return secondsToMs(seconds);
-  throw validationError(
-    'malformed-query',
-    null,
-    `${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`,
-  );
+  throw malformedQuery(`${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`);
 }
 
 /** Throws {@link KvorumError} if a key is too long to have a TTL. */
@@ -112,16 +114,11 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
   if (expiry.type === 'owner') checkOwner(key, expiry.owner, where);
   else if (expiry.type !== 'keep') checkExpiringKey(key, where);
   else if (isIfAbsent(condition))
-    throw validationError(
-      'malformed-query',
-      where,
-      'ttl=keep requires an existing key, but the condition forbids one',
-    );
+    throw malformedQuery('ttl=keep requires an existing key, but the condition forbids one', where);
 }
 
 function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0)
-    throw validationError('malformed-query', where, 'owner must be another key');
+  if (Buffer.compare(key, owner) === 0) throw malformedQuery('owner must be another key', where);
   if (hashTagOf(key) === null || hashTagOf(key) !== hashTagOf(owner)) {
     const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
     throw validationError('hash-tag-mismatch', where, problem);
@@ -150,4 +147,32 @@ export function permissionsOfWrite(write: Write): RequiredPermission[] {
   if (type === 'put' && write.expiry?.type === 'owner')
     permissions.push({ verb: 'read', keys: write.expiry.owner });
   return permissions;
+}
+
+/**
+ * Throws `KvorumError` unless a name is valid for a queue. It needs a tag, which keeps all jobs in one partition.
+ *
+ * @param field - The parameter or field that contains the name.
+ */
+export function checkQueue(queue: Uint8Array, field: 'key' | 'prefix', where: string | null): void {
+  const code = field === 'key' ? 'malformed-key' : 'malformed-query';
+  if (queue.includes(0)) throw validationError(code, where, `${field} contains a zero byte`);
+  if (!hasHashTag(queue))
+    throw validationError(
+      code,
+      where,
+      `${field} must be a queue with a {tag}, such as {jobs}/ (curl needs -g to keep the braces)`,
+    );
+  if (queue.length > maxQueueNameBytes)
+    throw validationError(
+      code,
+      where,
+      `${field}: the name of a queue is at most ${maxQueueNameBytes} bytes long`,
+    );
+}
+
+/** Converts a delay of 0 to `maxSeconds` to milliseconds, rounding up. Throws `KvorumError` for other values. */
+export function toDelayMs(seconds: number, maxSeconds: number, parameter: string): number {
+  if (seconds >= 0 && seconds <= maxSeconds) return secondsToMs(seconds);
+  throw malformedQuery(`${parameter} must be a number of seconds from 0 to ${maxSeconds}`);
 }

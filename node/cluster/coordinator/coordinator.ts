@@ -23,27 +23,29 @@ import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { PartitionRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
-import { InFlightRequests } from './in-flight-requests.js';
-import { replyToOutcome, toReadOutcome } from './forward-message.js';
-import { InboundForwards } from './inbound-forwards.js';
-import { OutboundForwards } from './outbound-forwards.js';
-import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
 import {
   adjustForUnknownAttempt,
   allowsAnyVoter,
-  isRetryable,
   createReadRequest,
+  createWriteRequest,
+  InFlightRequests,
+  isRetryable,
   readTimedOut,
   valueBytes,
-  createWriteRequest,
   writeTimedOut,
   type ReadRequest,
   type Request,
   type WriteRequest,
 } from './request.js';
+import { replyToOutcome, toReadOutcome } from './forward-message.js';
+import { InboundForwards } from './inbound-forwards.js';
+import { OutboundForwards } from './outbound-forwards.js';
+import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
 import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
+import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 const defaultMaxRequests = 8_192;
 const defaultMaxRequestBytes = 32 * 1024 * 1024;
@@ -90,7 +92,7 @@ export class Coordinator {
    * Executes a write. `done` is called exactly once. It is called synchronously only if the write is
    * rejected.
    */
-  write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
+  write(operation: WriteOperation, done: WriteCallback): void {
     const deadline = this.deadline();
     const mayHaveWaited = this.stallDetector.hasJustResumed(deadline - this.options.limits.requestDeadlineMs);
     if (mayHaveWaited && isRuleEnabled('no-writes-after-long-pause')) {
@@ -104,7 +106,7 @@ export class Coordinator {
    * Executes a read, with the same callback rules as {@link write}. The returned value may share memory with
    * a frame: use it in the current event loop iteration or copy it.
    */
-  read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void {
+  read(operation: ReadOperation, done: ReadCallback): void {
     this.begin(createReadRequest(operation, this.deadline(), done));
   }
 
@@ -140,7 +142,7 @@ export class Coordinator {
       this.counts.forwardFailures += 1;
       const detail = `the connection to ${peer} closed before it responded`;
       if (request.kind === 'write') this.onWriteOutcome(request, { type: 'unknown', reason: detail }, 0);
-      else this.retryQueue.pause(request, 'unavailable', detail, 0);
+      else this.retryQueue.pause(request, 'unavailable', detail);
     }
   }
 
@@ -182,9 +184,7 @@ export class Coordinator {
     const bytesMax = inFlightByteLimit(bytes, this.requestBytesMax);
     if (this.requests.size >= this.requestsMax || this.requests.bytes + bytes > bytesMax) {
       this.counts.overloaded += 1;
-      const detail = 'this worker has too many requests in flight';
-      request.done({ type: 'notApplied', reason: 'overloaded', detail });
-      return;
+      return request.done(notApplied('overloaded', 'this worker has too many requests in flight'));
     }
     this.requests.add(request);
     this.counts.inFlight = this.requests.size;
@@ -195,18 +195,18 @@ export class Coordinator {
     const { local } = this.options;
     const ring = local.ring();
     if (ring === null)
-      return this.retryQueue.pause(request, 'unavailable', 'this worker has not received a ring yet', 0);
+      return this.retryQueue.pause(request, 'unavailable', 'this worker has not received a ring yet');
     if (request.partition < 0) request.partition = partitionOf(request.operation.key, ring.partitionCount);
     const { partition } = request;
     const record = ring.partitions[partition];
     if (record === undefined)
-      return this.retryQueue.pause(request, 'unavailable', `partition ${partition} is not in the ring`, 0);
+      return this.retryQueue.pause(request, 'unavailable', `partition ${partition} is not in the ring`);
     const route = allowsAnyVoter(request)
       ? routeToVoter(this.options, partition, record, request.attempts)
       : routeToPrimary(this.options, partition, record);
     request.attempts += 1;
     request.epochTried = record.epoch;
-    if (route.type === 'none') return this.retryQueue.pause(request, route.reason, route.detail, 0);
+    if (route.type === 'none') return this.retryQueue.pause(request, route.reason, route.detail);
     if (route.type === 'peer') {
       const capability = request.kind === 'write' ? request.operation.capability : undefined;
       if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true)
@@ -214,7 +214,6 @@ export class Coordinator {
           request,
           'unavailable',
           `${route.peer} must be upgraded for this request`,
-          0,
         );
       if (valueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
       else this.forwardWhenWritable(request, route.peer, record);
@@ -273,8 +272,7 @@ export class Coordinator {
     if (request.stage.type === 'finished') return;
     if (outcome.type === 'unknown' && request.operation.idempotencyKey !== '') {
       request.mayBeApplied = true;
-      this.retryQueue.pause(request, 'unavailable', outcome.reason, ringVersion);
-      return;
+      return this.retryQueue.pause(request, 'unavailable', outcome.reason, ringVersion);
     }
     if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
       return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);

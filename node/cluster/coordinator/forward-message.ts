@@ -6,6 +6,7 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /** The routing fields of a forwarded request. */
 export interface ForwardHeader {
@@ -105,7 +106,7 @@ export function toWriteReply(
   return reply;
 }
 
-export function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: number): WriteOutcome {
+function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: number): WriteOutcome {
   const { version, created, replayed, acks, reason, detail } = message;
   switch (message.result) {
     case 'applied':
@@ -138,10 +139,7 @@ export function toTransactionReply(
 /**
  * Converts a transaction response to an outcome. The result is copied, because it shares memory with a frame.
  */
-export function toTransactionOutcome(
-  message: PeerMessageOf<'transactionReply'>,
-  partition: number,
-): WriteOutcome {
+function toTransactionOutcome(message: PeerMessageOf<'transactionReply'>, partition: number): WriteOutcome {
   const result = message.body.slice();
   if (message.result === 'unchanged') return { type: 'unchanged', result };
   const outcome = toWriteOutcome({ ...message, type: 'writeReply', created: false }, partition);
@@ -176,11 +174,7 @@ export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: nu
     case 'found':
       if (version !== null)
         return { type: 'found', row: { version, contentType, value }, valueBytes, partition, staleMs };
-      return {
-        type: 'notApplied',
-        reason: 'unavailable',
-        detail: 'a replica returned a value without a version',
-      };
+      return notApplied('unavailable', 'a replica returned a value without a version');
     case 'missing':
       return { type: 'missing', partition, staleMs };
     case 'notApplied':

@@ -4,16 +4,10 @@
  */
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
-import type {
-  ReadOperation,
-  ReadOutcome,
-  WriteOperation,
-  WriteOutcome,
-} from '../../../core/protocol/model/operation.js';
+import type { ReadOperation, WriteOperation } from '../../../core/protocol/model/operation.js';
 import type { Checksum } from '../../../core/protocol/wire/entry.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
-import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { RingRecord } from '../../../core/ring/ring-record.js';
+import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { KvBackend, Watch, WatchRequest, WatchSink } from '../../ports.js';
 import { ExpirySweeper } from '../expiry/expiry-sweeper.js';
@@ -22,8 +16,9 @@ import { EventLoopBudget } from '../event-loop-budget.js';
 import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
 import { Coordinator } from './coordinator.js';
 import { PeerRpc } from './peer-rpc.js';
-import { RangeScanService } from './ranges/range-scan-service.js';
+import { RangeScanService } from './ranges/range-scan.js';
 import { WatchService } from '../watch/watch-service.js';
+import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
 
 export interface GatewayOptions extends CoordinatorOptions {
   /** Runs a function once, at the end of the current event loop iteration. */
@@ -61,11 +56,11 @@ export class Gateway implements KvBackend {
     return hasNoRequests && this.expiry.isIdle;
   }
 
-  write(operation: WriteOperation, done: (outcome: WriteOutcome) => void): void {
+  write(operation: WriteOperation, done: WriteCallback): void {
     this.coordinator.write(operation, done);
   }
 
-  read(operation: ReadOperation, done: (outcome: ReadOutcome) => void): void {
+  read(operation: ReadOperation, done: ReadCallback): void {
     this.coordinator.read(operation, done);
   }
 

@@ -23,6 +23,7 @@ import {
   toTransactionReply,
   toWriteReply,
 } from './forward-message.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /**
  * Minimum distance between the request IDs of different boots. A boot's first ID is its wall clock time in
@@ -84,10 +85,7 @@ export class InboundForwards {
       size > limits.maxValueBytes + overheadBytes
         ? notApplied('unavailable', 'the value is too large')
         : this.validate(message, size);
-    if (rejection !== null) {
-      reply(rejection);
-      return;
-    }
+    if (rejection !== null) return reply(rejection);
     this.inFlight += 1;
     this.bytesInFlight += size;
     const traced = this.traces.get(from);
@@ -115,10 +113,7 @@ export class InboundForwards {
       send(from, isRejected ? toReply(sendQueueFull) : response);
     };
     const rejection = this.validate(message, 0);
-    if (rejection !== null) {
-      reply(rejection);
-      return;
-    }
+    if (rejection !== null) return reply(rejection);
     this.inFlight += 1;
     local.read(message.partition, message.epoch, fromForwardReadMessage(message), (outcome) => {
       this.inFlight -= 1;
@@ -171,7 +166,3 @@ export class InboundForwards {
 }
 
 const sendQueueFull = notApplied('overloaded', 'the send queue of the primary is full');
-
-function notApplied(reason: NotApplied['reason'], detail: string): NotApplied {
-  return { type: 'notApplied', reason, detail };
-}

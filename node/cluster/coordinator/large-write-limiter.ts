@@ -7,6 +7,8 @@ import { largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { WriteWindow } from '../../../core/replication/primary/write-window.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import type { WriteCallback } from '../../../core/replication/state/effect.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /**
  * Target commit latency of large values, as a fraction of the request deadline. Slower commits shrink the
@@ -33,7 +35,7 @@ interface LargeWrite {
   operation: WriteOperation;
   /** The request deadline, in monotonic time. */
   deadline: number;
-  done: (outcome: WriteOutcome) => void;
+  done: WriteCallback;
 }
 
 interface InFlightWrite {
@@ -69,7 +71,7 @@ export class LargeWriteLimiter {
     epoch: number,
     operation: WriteOperation,
     timeLeftMs: number,
-    done: (outcome: WriteOutcome) => void,
+    done: WriteCallback,
   ): void {
     const now = this.options.clock.now();
     const write = { partition, epoch, operation, deadline: now + timeLeftMs, done };
@@ -154,8 +156,7 @@ export class LargeWriteLimiter {
   }
 }
 
-const overloaded: WriteOutcome = {
-  type: 'notApplied',
-  reason: 'overloaded',
-  detail: 'large values are arriving faster than the disks can store them',
-};
+const overloaded: WriteOutcome = notApplied(
+  'overloaded',
+  'large values are arriving faster than the disks can store them',
+);

@@ -3,7 +3,7 @@
  * caller that gets no response can retry.
  */
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
-import { WireError } from '../../../core/protocol/wire/wire.js';
+import { decode, WireError, type Codec } from '../../../core/protocol/wire/wire.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Clock } from '../../ports.js';
 
@@ -19,9 +19,9 @@ export const rpcFailureMessages: Record<RpcFailure, string> = {
   overloaded: 'is overloaded',
   unsupported: 'does not support this request',
 };
-export type RpcCallback = (answer: Uint8Array | RpcFailure) => void;
-/** An RPC handler. It must call `answer` exactly once. */
-export type RpcHandler = (body: Uint8Array, answer: (body: Uint8Array) => void) => void;
+export type RpcCallback = (response: Uint8Array | RpcFailure) => void;
+/** An RPC handler. It must call `respond` exactly once. */
+export type RpcHandler = (body: Uint8Array, respond: (body: Uint8Array) => void) => void;
 
 export interface PeerRpcOptions {
   clock: Clock;
@@ -71,17 +71,13 @@ export class PeerRpc {
       send(peer, { type: 'rpcRequest', id, kind, body, deadlineMs: Math.max(0, Math.ceil(timeoutMs)) });
   }
 
-  peerMessage(from: WorkerId, peerMessage: PeerMessage): void {
-    if (peerMessage.type === 'rpcRequest') this.onRequest(from, peerMessage);
-    else if (peerMessage.type === 'rpcResponse') this.onResponse(from, peerMessage);
+  peerMessage(from: WorkerId, message: PeerMessage): void {
+    if (message.type === 'rpcRequest') this.onRequest(from, message);
+    else if (message.type === 'rpcResponse') this.onResponse(from, message);
   }
 
   peerDisconnected(peer: WorkerId): void {
     for (const [id, call] of [...this.pending]) if (call.peer === peer) this.settle(id, 'gone');
-  }
-
-  get isIdle(): boolean {
-    return this.pending.size === 0;
   }
 
   tick(): void {
@@ -94,11 +90,11 @@ export class PeerRpc {
     }
   }
 
-  private settle(id: number, answer: Uint8Array | RpcFailure): void {
+  private settle(id: number, response: Uint8Array | RpcFailure): void {
     const call = this.pending.get(id);
     if (call === undefined) return;
     this.pending.delete(id);
-    call.callback(answer);
+    call.callback(response);
   }
 
   private onResponse(from: WorkerId, { id, result, body }: PeerMessageOf<'rpcResponse'>): void {
@@ -118,9 +114,9 @@ export class PeerRpc {
     }
     registered.inFlight += 1;
     try {
-      registered.handler(body.slice(), (answer) => {
+      registered.handler(body.slice(), (response) => {
         registered.inFlight -= 1;
-        send(from, { type: 'rpcResponse', id, result: 'answered', body: answer });
+        send(from, { type: 'rpcResponse', id, result: 'answered', body: response });
       });
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
@@ -129,5 +125,15 @@ export class PeerRpc {
       registered.inFlight -= 1;
       send(from, { type: 'rpcResponse', id, result: 'unknownKind', body: noBody });
     }
+  }
+}
+
+/** Decodes a response. Returns null if the call failed or the response is malformed. */
+export function decodeRpcResponse<T>(codec: Codec<T>, response: Uint8Array | RpcFailure): T | null {
+  try {
+    return typeof response === 'string' ? null : decode(codec, response);
+  } catch (error) {
+    if (error instanceof WireError) return null;
+    throw error;
   }
 }

@@ -7,6 +7,7 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
 
 /**
  * The stages of a request:
@@ -41,7 +42,7 @@ interface RequestState {
 export interface WriteRequest extends RequestState {
   kind: 'write';
   operation: WriteOperation;
-  done: (outcome: WriteOutcome) => void;
+  done: WriteCallback;
   /**
    * True once an attempt has ended with an unknown outcome. The write can then never be reported as not
    * applied.
@@ -52,7 +53,7 @@ export interface WriteRequest extends RequestState {
 export interface ReadRequest extends RequestState {
   kind: 'read';
   operation: ReadOperation;
-  done: (outcome: ReadOutcome) => void;
+  done: ReadCallback;
   /** The numbers of the earlier attempts that were retried before they got a response. */
   supersededAttempts: readonly number[];
 }
@@ -66,7 +67,7 @@ const noAttempts: readonly number[] = [];
 export function createWriteRequest(
   operation: WriteOperation,
   deadline: number,
-  done: (outcome: WriteOutcome) => void,
+  done: WriteCallback,
 ): WriteRequest {
   return {
     kind: 'write',
@@ -89,7 +90,7 @@ export function createWriteRequest(
 export function createReadRequest(
   operation: ReadOperation,
   deadline: number,
-  done: (outcome: ReadOutcome) => void,
+  done: ReadCallback,
 ): ReadRequest {
   return {
     kind: 'read',
@@ -153,10 +154,7 @@ export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteO
   if (request.stage.type !== 'waiting')
     return { type: 'unknown', reason: `sent to a replica, which did not respond within ${deadlineMs} ms` };
   if (request.mayBeApplied)
-    return {
-      type: 'unknown',
-      reason: `the outcome of an earlier attempt is unknown: ${request.detail}`,
-    };
+    return { type: 'unknown', reason: `the outcome of an earlier attempt is unknown: ${request.detail}` };
   return { type: 'notApplied', reason: request.reason, detail: request.detail };
 }
 
@@ -165,4 +163,38 @@ export function readTimedOut(request: ReadRequest, deadlineMs: number): ReadOutc
     return { type: 'notApplied', reason: request.reason, detail: request.detail };
   const detail = `no replica responded within ${deadlineMs} ms`;
   return { type: 'notApplied', reason: 'unavailable', detail };
+}
+
+/**
+ * The requests in flight, in arrival order, which is also deadline order. This is a linked list because
+ * requests complete in any order, and a `Set` would be rehashed repeatedly as entries are added and deleted.
+ */
+export class InFlightRequests {
+  first: Request | null = null;
+  private last: Request | null = null;
+  size = 0;
+  /** Total size of the values being written. */
+  bytes = 0;
+
+  add(request: Request): void {
+    request.previous = this.last;
+    if (this.last === null) this.first = request;
+    else this.last.next = request;
+    this.last = request;
+    this.size += 1;
+    this.bytes += valueBytes(request);
+  }
+
+  /** Removes a request. Call this exactly once for each added request. */
+  delete(request: Request): void {
+    const { previous, next } = request;
+    if (previous === null) this.first = next;
+    else previous.next = next;
+    if (next === null) this.last = previous;
+    else next.previous = previous;
+    request.previous = null;
+    request.next = null;
+    this.size -= 1;
+    this.bytes -= valueBytes(request);
+  }
 }

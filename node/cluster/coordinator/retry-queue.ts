@@ -10,6 +10,11 @@ import { isWaitingForCapacity, type Request } from './request.js';
 const minBackoffMs = 25;
 const maxBackoffMs = 200;
 
+/** Returns the next delay of an exponential backoff. The first follows a `previousMs` of 0. */
+export function nextBackoffMs(previousMs: number): number {
+  return Math.min(maxBackoffMs, Math.max(minBackoffMs, previousMs * 2));
+}
+
 export class RetryQueue {
   private readonly requests = new Set<Request>();
 
@@ -19,9 +24,9 @@ export class RetryQueue {
    * Pauses a request until its backoff elapses, a peer connects, or the ring reaches `ringVersion` (if that
    * is newer than this worker's).
    */
-  pause(request: Request, reason: NotAppliedReason, detail: string, ringVersion: number): void {
+  pause(request: Request, reason: NotAppliedReason, detail: string, ringVersion = 0): void {
     const { clock, local } = this.options;
-    request.backoffMs = Math.min(maxBackoffMs, Math.max(minBackoffMs, request.backoffMs * 2));
+    request.backoffMs = nextBackoffMs(request.backoffMs);
     request.reason = reason;
     request.detail = detail;
     const known = local.ring()?.version ?? 0;

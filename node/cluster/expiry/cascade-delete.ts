@@ -6,7 +6,7 @@
  * partition without dependent keys, the overhead per delete is one in-memory lookup.
  */
 import type { NotApplied, WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import type { RangeChunk } from '../../../core/protocol/messages/range-read.js';
+import type { RangeChunk, RangeRead, RangeRow } from '../../../core/protocol/messages/range-read.js';
 import {
   allDependentRecordsRange,
   dependentsMarkerKey,
@@ -26,10 +26,10 @@ import {
 } from '../../../core/replication/primary/dependent-key-operations.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
-import { scanFirstRows } from './scan-first-rows.js';
+import type { WriteCallback } from '../../../core/replication/state/effect.js';
+import type { RangeCallback } from '../../../core/replication/primary/range-reads.js';
 
 type Batch = Transaction;
-type Done = (outcome: WriteOutcome) => void;
 /**
  * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
  */
@@ -41,7 +41,7 @@ interface Cascade {
   partition: number;
   epoch: number;
   operation: WriteOperation;
-  done: Done;
+  done: WriteCallback;
   deadline: number;
   /** Whether a batch may have been applied on behalf of the request. */
   mayHaveDeleted: boolean;
@@ -50,7 +50,7 @@ interface Cascade {
 /** Time limit for a cascade. After it, the request fails and the caller may retry. */
 const timeoutMs = 5_000;
 const noBytes = new Uint8Array(0);
-const defaultFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
+export const defaultFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
 export class CascadeDeleter {
@@ -98,7 +98,7 @@ export class CascadeDeleter {
   }
 
   /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
-  write(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
+  write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void {
     this.attempt(partition, epoch, operation, (outcome) => {
       if (blockingOwners(outcome) === null) return done(outcome);
       const deadline = this.clock.now() + timeoutMs;
@@ -130,7 +130,7 @@ export class CascadeDeleter {
     });
   }
 
-  private attempt(partition: number, epoch: number, operation: WriteOperation, done: Done): void {
+  private attempt(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void {
     // Record new dependents before the write is queued, because a later delete is evaluated after it.
     const dependents = operation.type === 'transaction' && addsDependents(operation);
     if (dependents) {
@@ -203,22 +203,28 @@ export class CascadeDeleter {
   }
 
   private submit(partition: number, epoch: number, batch: Batch, done: BatchCallback): void {
-    const [first] = batch.operations;
     // The remaining dependents are not committed yet.
-    if (first === undefined) return done('later');
-    const operation: WriteOperation = {
-      type: 'transaction',
-      key: first.key,
-      value: encodeTransaction(batch),
-      contentType: '',
-      precondition: { type: 'none', versions: null },
-      idempotencyKey: '',
-    };
-    this.local.write(partition, epoch, operation, (outcome) => {
+    if (batch.operations.length === 0) return done('later');
+    this.local.write(partition, epoch, toWriteOperation(batch.operations, batch.conditions), (outcome) => {
       if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
       else done(outcome.type === 'applied' ? 'done' : 'later');
     });
   }
+}
+
+/** Returns the write that executes an internal transaction. */
+export function toWriteOperation(
+  operations: TransactionOperation[],
+  conditions: Transaction['conditions'] = [],
+): WriteOperation {
+  return {
+    type: 'transaction',
+    key: operations[0]?.key ?? noBytes,
+    value: encodeTransaction({ conditions, operations, reads: [] }),
+    contentType: '',
+    precondition: { type: 'none', versions: null },
+    idempotencyKey: '',
+  };
 }
 
 /** Reports the outcome of a request. Once it may have deleted dependent keys, any failure is `unknown`. */
@@ -253,4 +259,24 @@ function addDependentDeletes(
   if (next !== null) return;
   conditions.push({ key: dependentsMarkerKey(key), version: marker.version, exists: true });
   operations.push({ ...defaultFields, type: 'delete', key: dependentsMarkerKey(key) });
+}
+
+/** Reads until it has `read.limit` rows or the range is exhausted. Returns at most twice the limit. */
+export function scanFirstRows(
+  local: LocalReplicas,
+  partition: number,
+  epoch: number,
+  read: Pick<RangeRead, 'range' | 'consistency' | 'limit'>,
+  done: RangeCallback,
+  before: readonly RangeRow[] = [],
+): void {
+  const keysOnly = { wanted: 'keys', isReverse: false, bytesMax: 1 } as const;
+  local.readRange(partition, epoch, { ...read, ...keysOnly }, (outcome) => {
+    if (outcome.type === 'notApplied') return done(outcome);
+    const { next } = outcome;
+    const rows = [...before, ...outcome.rows];
+    if (next === null || rows.length >= read.limit) return done({ ...outcome, rows });
+    const range = { ...read.range, start: next };
+    scanFirstRows(local, partition, epoch, { ...read, range }, done, rows);
+  });
 }

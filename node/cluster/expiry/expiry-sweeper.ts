@@ -9,19 +9,18 @@
 import { logClockKey, expiryIndexKey, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { jobOfClaim } from '../../../core/protocol/model/queue.js';
-import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
-import { scanFirstRows } from './scan-first-rows.js';
-import { CascadeDeleter } from './cascade-delete.js';
+import { CascadeDeleter, defaultFields, scanFirstRows, toWriteOperation } from './cascade-delete.js';
+import { interceptWrites } from '../intercept-writes.js';
 
 const retryMs = 500;
 /** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
 const batchDelayMs = 100;
 const noBytes = new Uint8Array(0);
-const defaultFields = { contentType: '', value: noBytes, min: null, max: null };
 
 export class ExpirySweeper {
   /** Time of the next scan, by partition. Absent for partitions without pending expiry times. */
@@ -42,22 +41,13 @@ export class ExpirySweeper {
   ) {
     this.cascades = new CascadeDeleter(local, clock);
     this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
-    this.replicas = {
-      write: (partition, epoch, operation, done) => {
-        if (operation.type === 'put') return local.write(partition, epoch, operation, done);
-        this.cascades.write(partition, epoch, operation, (outcome) => {
-          if (outcome.type === 'applied') this.onWrite(partition, operation);
-          done(outcome);
-        });
-      },
-      read: (...call) => local.read(...call),
-      readRange: (...call) => local.readRange(...call),
-      readChanges: (...call) => local.readChanges(...call),
-      readHistory: (...call) => local.readHistory(...call),
-      awaitCommit: (...call) => local.awaitCommit(...call),
-      logTime: (partition) => local.logTime(partition),
-      ring: () => local.ring(),
-    };
+    this.replicas = interceptWrites(local, (partition, epoch, operation, done) => {
+      if (operation.type === 'put') return local.write(partition, epoch, operation, done);
+      this.cascades.write(partition, epoch, operation, (outcome) => {
+        if (outcome.type === 'applied') this.onWrite(partition, operation);
+        done(outcome);
+      });
+    });
   }
 
   /** Updates the set of led partitions, and schedules an initial scan for each one that has a new epoch. */
@@ -179,15 +169,4 @@ function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
   if (type === 'append') return by > 0 ? by : null;
   // The primary computes the backoff of a released job. The next scan finds it.
   return type === 'defer' || type === 'release' ? 0 : null;
-}
-
-function toWriteOperation(operations: TransactionOperation[]): WriteOperation {
-  return {
-    type: 'transaction',
-    key: operations[0]?.key ?? noBytes,
-    value: encodeTransaction({ conditions: [], operations, reads: [] }),
-    contentType: '',
-    precondition: { type: 'none', versions: null },
-    idempotencyKey: '',
-  };
 }

@@ -10,13 +10,14 @@ import {
   type HistoryQuery,
   type HistoryResult,
 } from '../../../core/protocol/messages/history.js';
-import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
+import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { PeerRpc } from '../coordinator/peer-rpc.js';
+import { decodeRpcResponse, type PeerRpc } from '../coordinator/peer-rpc.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { scanHistory } from './history-scan.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 export interface HistoryServiceOptions {
   id: WorkerId;
@@ -72,11 +73,7 @@ export class HistoryService {
   /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
     if (this.open.size >= maxInFlight)
-      return done({
-        type: 'notApplied',
-        reason: 'overloaded',
-        detail: 'this worker has too many history reads in flight',
-      });
+      return done(notApplied('overloaded', 'this worker has too many history reads in flight'));
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const pending = { query, deadline, retryAt: Infinity, detail: 'not attempted yet', done };
     this.open.add(pending);
@@ -131,30 +128,15 @@ export class HistoryService {
     const { id, local, rpc, clock } = this.options;
     const request = { ...pending.query, partition, epoch };
     const onResponse = (response: HistoryResponse | null) => {
-      if (response?.state === 'found') {
-        this.finish(pending, { type: 'found', ...response });
-        return;
-      }
+      if (response?.state === 'found') return this.finish(pending, { type: 'found', ...response });
       if (response?.state === 'gone') round.gone += 1;
       else pending.detail = response?.detail ?? `${worker} did not respond in time`;
       this.queryNext(pending, round, at + 1);
     };
-    if (worker === id) {
-      scanHistory(local, request, onResponse);
-      return;
-    }
+    if (worker === id) return scanHistory(local, request, onResponse);
     const remainingMs = Math.min(timeoutMs, pending.deadline - clock.now());
     rpc.call(worker, historyKind, encode(historyRequestCodec, request), remainingMs, (response) => {
-      onResponse(response instanceof Uint8Array ? decodeAnswer(response) : null);
+      onResponse(decodeRpcResponse(historyResponseCodec, response));
     });
-  }
-}
-
-function decodeAnswer(bytes: Uint8Array): HistoryResponse | null {
-  try {
-    return decode(historyResponseCodec, bytes);
-  } catch (error) {
-    if (error instanceof WireError) return null;
-    throw error;
   }
 }

@@ -13,6 +13,8 @@ import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
 import type { FramedStream, StreamClosure } from '../../../platform/stream/framed-stream.js';
 import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
 import type { Peers, WorkerInbox } from '../../ports.js';
+import { hasCapability } from '../../../core/protocol/model/boot-id.js';
+import type { GatewayOptions } from '../coordinator/gateway.js';
 
 const aliveFrame = encode(peerFrameCodec, [{ type: 'alive' }]);
 
@@ -154,4 +156,17 @@ export class TcpPeers implements Peers {
     this.streams.delete(peer.boot.id);
     this.inbox().peerDisconnected(peer.boot.id);
   }
+}
+
+type Transport = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenWritable';
+
+/** Adapts `TcpPeers` to the transport options that the gateway uses to reach other workers. */
+export function createGatewayTransport(peers: TcpPeers): Required<Pick<GatewayOptions, Transport>> {
+  return {
+    send: (peer, message) => peers.send(peer, message),
+    isConnected: (peer) => peers.pidOf(peer) !== null,
+    hasCapability: (peer, capability) => hasCapability(peers.runIdOf(peer), capability),
+    bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
+    whenWritable: (peer, run) => peers.whenWritable(peer, run),
+  };
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../core/protocol/messages/change-feed-message.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import { coalesce } from '../event-loop-budget.js';
 
 /** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
 const quorumWaitMs = 1_000;
@@ -36,14 +37,20 @@ export class ChangeFeedServer {
   private readonly waiting = new Set<PendingPoll>();
   /** One callback per partition, which the replica invokes on the next commit. */
   private readonly commitListeners = new Map<number, () => void>();
-  private isScheduled = false;
+  /** Defers reading, so that all commits of one event loop iteration go into one response. */
+  private readonly scheduleRead: () => void;
 
   constructor(
     private readonly local: LocalReplicas,
     private readonly clock: Clock,
     /** Runs a function once, at the end of the current event loop iteration. */
-    private readonly defer: (run: () => void) => void,
-  ) {}
+    defer: (run: () => void) => void,
+  ) {
+    this.scheduleRead = coalesce(defer, () => {
+      for (const waiting of [...this.waiting])
+        if (waiting.changed.size > 0 && waiting.reads === 0) this.readChanged(waiting);
+    });
+  }
 
   /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
   serve({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
@@ -122,18 +129,6 @@ export class ChangeFeedServer {
       this.commitListeners.set(partition, listener);
     }
     return listener;
-  }
-
-  /** Defers reading, so that all commits of one event loop iteration go into one response. */
-  private scheduleRead(): void {
-    if (this.isScheduled) return;
-    this.isScheduled = true;
-    this.defer(() => {
-      this.isScheduled = false;
-      for (const waiting of [...this.waiting]) {
-        if (waiting.changed.size > 0 && waiting.reads === 0) this.readChanged(waiting);
-      }
-    });
   }
 }
 

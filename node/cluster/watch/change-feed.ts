@@ -11,14 +11,15 @@ import {
   type ChangesRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
-import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
+import { encode } from '../../../core/protocol/wire/wire.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
-import type { PeerRpc } from '../coordinator/peer-rpc.js';
+import { decodeRpcResponse, type PeerRpc } from '../coordinator/peer-rpc.js';
 import { routeToPrimary } from '../coordinator/route.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { ChangeFeedServer } from './change-feed-server.js';
+import { coalesce } from '../event-loop-budget.js';
 
 export const changesRpcKind = 'changes';
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
@@ -61,7 +62,11 @@ type Group = ChangesRequest['partitions'];
 export class ChangeFeed {
   private readonly feeds = new Map<number, PartitionFeed>();
   private lastRequestNumber = 0;
-  private isScheduled = false;
+  /** Defers polling to the end of the event loop iteration, to batch partitions into one request. */
+  private readonly schedulePoll = coalesce(
+    (run) => this.options.defer(run),
+    () => this.poll(),
+  );
   private isPaused = false;
 
   constructor(
@@ -116,16 +121,6 @@ export class ChangeFeed {
     if (this.feeds.size > 0) this.poll();
   }
 
-  /** Defers polling to the end of the event loop iteration, to batch partitions into one request. */
-  private schedulePoll(): void {
-    if (this.isScheduled) return;
-    this.isScheduled = true;
-    this.options.defer(() => {
-      this.isScheduled = false;
-      this.poll();
-    });
-  }
-
   /** Polls all partitions that have no request in flight, with one request per primary. */
   private poll(): void {
     if (this.isPaused) return;
@@ -170,8 +165,8 @@ export class ChangeFeed {
       this.onResponse(number, partitions, parts);
     if (worker === id) return server.serve(request, onResponse);
     const body = encode(changesRequestCodec, request);
-    rpc.call(worker, changesRpcKind, body, waitMs + responseTimeoutMs, (answer) =>
-      onResponse(answer instanceof Uint8Array ? decodeParts(answer) : null),
+    rpc.call(worker, changesRpcKind, body, waitMs + responseTimeoutMs, (response) =>
+      onResponse(decodeRpcResponse(changesResponseCodec, response)?.parts ?? null),
     );
   }
 
@@ -223,14 +218,5 @@ export class ChangeFeed {
 
   private parsed(entries: readonly Uint8Array[]): Entry[] {
     return entries.map((bytes) => parseEntry(bytes, this.options.checksum));
-  }
-}
-
-function decodeParts(answer: Uint8Array): PartitionChanges[] | null {
-  try {
-    return decode(changesResponseCodec, answer).parts;
-  } catch (error) {
-    if (error instanceof WireError) return null;
-    throw error;
   }
 }

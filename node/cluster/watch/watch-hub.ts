@@ -13,6 +13,7 @@ import { FeedFreshness } from './feed-freshness.js';
 import { Subscription, type SharedFeed } from './subscription.js';
 import type { WatchRequest, WatchSink } from '../../ports.js';
 import { WatchIndex } from './watch-index.js';
+import { coalesce } from '../event-loop-budget.js';
 
 /** Number of value bytes that cost as much to send as the fixed overhead of one delivery. */
 const bytesPerCostUnit = 16 * 1024;
@@ -58,8 +59,7 @@ export class WatchHub implements SharedFeed {
   private parts: Part[] = [];
   private queuedBytes = 0;
   private delivery: Delivery | null = null;
-  private isScheduled = false;
-  private isNotifyScheduled = false;
+  private readonly scheduleDelivery: () => void;
 
   constructor(private readonly options: ChangeFeedOptions) {
     this.feed = new ChangeFeed(options, {
@@ -67,7 +67,12 @@ export class WatchHub implements SharedFeed {
       gone: (partition) => this.onFeedGap(partition),
       sending: () => this.freshness.advanceRound(),
     });
-    this.freshness = new FeedFreshness(options, () => this.notifyUnconfirmed());
+    this.scheduleDelivery = coalesce(options.defer, () => this.deliverQueued());
+    // One response confirms many partitions, so subscriptions are checked once per event loop iteration.
+    const scheduleNotify = coalesce(options.defer, () => this.notifyUnconfirmed());
+    this.freshness = new FeedFreshness(options, () => {
+      if (this.unconfirmed.size > 0) scheduleNotify();
+    });
   }
 
   get size(): number {
@@ -100,18 +105,12 @@ export class WatchHub implements SharedFeed {
     this.freshness.request(subscription.request.partitions);
   }
 
-  /** Runs once per event loop iteration, because one response confirms many partitions. */
   private notifyUnconfirmed(): void {
-    if (this.isNotifyScheduled || this.unconfirmed.size === 0) return;
-    this.isNotifyScheduled = true;
-    this.options.defer(() => {
-      this.isNotifyScheduled = false;
-      for (const subscription of [...this.unconfirmed]) {
-        if (!subscription.isConfirmed()) continue;
-        this.unconfirmed.delete(subscription);
-        subscription.notifyIfLive();
-      }
-    });
+    for (const subscription of [...this.unconfirmed]) {
+      if (!subscription.isConfirmed()) continue;
+      this.unconfirmed.delete(subscription);
+      subscription.notifyIfLive();
+    }
   }
 
   private startFeed(partition: number): void {
@@ -231,12 +230,7 @@ export class WatchHub implements SharedFeed {
       this.queuedBytes -= part.bytes;
       this.startDelivery(part);
     }
-    if (this.isScheduled) return;
-    this.isScheduled = true;
-    this.options.defer(() => {
-      this.isScheduled = false;
-      this.deliverQueued();
-    });
+    this.scheduleDelivery();
   }
 
   /** Delivers to pending subscriptions until `budget` is used up, and returns the remaining budget. */

@@ -19,9 +19,9 @@ export class WatchService {
     const { local, clock, defer, rpc } = options;
     this.server = new ChangeFeedServer(local, clock, defer);
     this.hub = new WatchHub({ ...options, server: this.server });
-    rpc.register(changesRpcKind, (body, answer) =>
+    rpc.register(changesRpcKind, (body, respond) =>
       this.server.serve(decode(changesRequestCodec, body), (parts) =>
-        answer(encode(changesResponseCodec, { parts, ringVersion: local.ring()?.version ?? 0 })),
+        respond(encode(changesResponseCodec, { parts, ringVersion: local.ring()?.version ?? 0 })),
       ),
     );
   }

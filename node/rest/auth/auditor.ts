@@ -3,8 +3,7 @@ import type { RequiredPermission } from '../../../core/access/permissions.js';
 import type { AuditLevel, AuditRecord } from '../../../platform/access/audit-log.js';
 import type { ApiRequest } from '../request-types.js';
 import type { AuthContext } from './authorizer.js';
-import { permissionScope } from './format-permissions.js';
-import { isWritePermission, requiredPermissions } from './required-permissions.js';
+import { isWritePermission, permissionScope, requiredPermissions } from './required-permissions.js';
 
 export interface AuditSink {
   level: AuditLevel;

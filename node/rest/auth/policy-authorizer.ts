@@ -23,8 +23,7 @@ import {
   type AuthContext,
 } from './authorizer.js';
 import { Authenticator, unauthenticatedSubject, createBuiltInClient } from './authenticator.js';
-import { formatPermission } from './format-permissions.js';
-import { isWriteRequest, requiredPermissions } from './required-permissions.js';
+import { formatPermission, isWriteRequest, requiredPermissions } from './required-permissions.js';
 
 export interface PolicyAuthorizerOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */

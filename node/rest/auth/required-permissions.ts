@@ -10,6 +10,9 @@ import { permissionsOf } from '../../service/commands.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import { permissionsOfRow } from '../../service/import/import-file.js';
 import type { ApiRequest } from '../request-types.js';
+import { Buffer } from 'node:buffer';
+import { endOfPrefix, minDataKey } from '../../../core/protocol/model/key-range.js';
+import { decodeKey } from '../../service/json-fields.js';
 
 export function requiredPermissions(apiRequest: ApiRequest): readonly RequiredPermission[] {
   switch (apiRequest.type) {
@@ -37,4 +40,38 @@ export function isWritePermission({ verb }: RequiredPermission): boolean {
 /** Returns whether a request can change data. */
 export function isWriteRequest(apiRequest: ApiRequest): boolean {
   return apiRequest.type === 'import' || requiredPermissions(apiRequest).some(isWritePermission);
+}
+
+const maxQuotedLength = 200;
+
+/** The scope of a permission: one key, a prefix or a range. Empty for cluster-wide permissions. */
+interface PermissionScope {
+  key?: string;
+  prefix?: string;
+  from?: string;
+  /** Exclusive upper bound. */
+  to?: string;
+}
+
+export function permissionScope({ keys }: RequiredPermission): PermissionScope {
+  if (keys === null) return {};
+  if (keys instanceof Uint8Array) return { key: decodeKey(keys) };
+  const { start, end } = keys;
+  const isFirst = Buffer.compare(start, minDataKey) === 0;
+  if (isFirst && end === null) return { prefix: '' };
+  const prefixEnd = endOfPrefix(start);
+  if (prefixEnd !== null && end !== null && Buffer.compare(prefixEnd, end) === 0)
+    return { prefix: decodeKey(start) };
+  return { from: isFirst ? '' : decodeKey(start), ...(end === null ? {} : { to: decodeKey(end) }) };
+}
+
+/** Formats a permission, for example `read "shop/1"`. */
+export function formatPermission(permission: RequiredPermission): string {
+  const { key, prefix, from, to } = permissionScope(permission);
+  const quoted = (text: string) => JSON.stringify(text.slice(0, maxQuotedLength));
+  if (key !== undefined) return `${permission.verb} ${quoted(key)}`;
+  if (prefix === '') return `${permission.verb} all keys`;
+  if (prefix !== undefined) return `${permission.verb} all keys with the prefix ${quoted(prefix)}`;
+  if (from === undefined) return 'view the cluster status';
+  return `${permission.verb} all keys from ${quoted(from)} ${to === undefined ? 'onward' : `to ${quoted(to)}`}`;
 }

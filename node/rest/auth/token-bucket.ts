@@ -6,7 +6,7 @@ import type { RateLimits } from '../../../platform/access/rate-limits.js';
 
 const msPerSecond = 1_000;
 
-export class TokenBucket {
+class TokenBucket {
   private tokens: number;
 
   constructor(

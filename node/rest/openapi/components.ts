@@ -137,11 +137,7 @@ export const readParameters = [
   queryParameter(
     'consistency',
     'With `eventual`, any replica may respond with committed, possibly stale data.',
-    {
-      type: 'string',
-      enum: ['linearizable', 'eventual'],
-      default: 'linearizable',
-    },
+    { type: 'string', enum: ['linearizable', 'eventual'], default: 'linearizable' },
   ),
   queryParameter(
     'minVersion',

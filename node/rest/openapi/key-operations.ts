@@ -19,7 +19,7 @@ import {
   waitedHeader,
   writeErrorCodes,
 } from './components.js';
-import { keySchema, safeInteger, ttlSeconds } from './schema-builders.js';
+import { flag, json, keySchema, safeInteger, ttlSeconds, waitSeconds } from './schema-builders.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   const times = {
@@ -50,22 +50,17 @@ const owner = queryParameter('owner', 'Another key with the same {tag}. This key
   pattern: tagPattern,
 });
 const pastVersion = queryParameter('version', 'Reads this earlier version of the key.', versionParameter);
-const includeTtl = queryParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.', {
-  type: 'boolean',
-  default: false,
-});
-const seconds = { type: 'integer', minimum: 0, maximum: 60 };
+const includeTtl = queryParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.', flag);
 const waitForLock = queryParameter(
   'wait',
   'With `ttl` and `If-None-Match: *`: seconds to wait for the key to be absent.',
-  seconds,
+  waitSeconds,
 );
 const waitForChange = queryParameter(
   'wait',
   'Seconds to wait for a version that is not in `If-None-Match`, or without that header, for the key to exist.',
-  seconds,
+  waitSeconds,
 );
-const flag = { type: 'boolean', default: false };
 const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const writeResponse = (description: string) => ({
@@ -75,7 +70,7 @@ const writeResponse = (description: string) => ({
     'Idempotency-Replayed': replayedHeader,
     'Kvorum-Waited-Seconds': waitedHeader,
   },
-  content: { 'application/json': { schema: { $ref: '#/components/schemas/WriteResult' } } },
+  content: json('WriteResult'),
 });
 
 const postOperation = (idSuffix: string) => ({
@@ -131,7 +126,7 @@ const postOperation = (idSuffix: string) => ({
     '200': {
       description: 'The result of the increment, renewal or release.',
       headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
-      content: { 'application/json': { schema: { $ref: '#/components/schemas/IncrementResult' } } },
+      content: json('IncrementResult'),
     },
     ...writeErrorCodes,
     ...errorResponses('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),

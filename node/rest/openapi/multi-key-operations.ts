@@ -1,6 +1,6 @@
 /** Multi-key operations in the OpenAPI specification. */
 import { delimiterBytesMax } from '../../../core/protocol/messages/range-read.js';
-import { batchKeyLengthMax } from '../routes/batch-body.js';
+import { batchKeyLengthMax } from '../routes/batch-endpoint.js';
 import {
   headerParameter,
   idempotencyKey,
@@ -12,13 +12,9 @@ import {
   requestId,
   writeErrorCodes,
 } from './components.js';
-import { keySchema, prefixSchema } from './schema-builders.js';
+import { flag, json, keySchema, prefixSchema, text, waitSeconds } from './schema-builders.js';
 
-const json = (schema: string) => ({
-  'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },
-});
-const text = { type: 'string' };
-const flag = { type: 'boolean', default: false };
+const pageLimit = { type: 'integer', minimum: 1, maximum: 1_000 };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
 
 const range = [
@@ -66,20 +62,12 @@ export const listOperations = {
     parameters: [
       ...range,
       queryParameter('after', 'The `nextAfter` of the previous page.', keySchema),
-      queryParameter('limit', 'The maximum number of keys per page.', {
-        type: 'integer',
-        minimum: 1,
-        maximum: 1_000,
-        default: 1_000,
-      }),
+      queryParameter('limit', 'The maximum number of keys per page.', { ...pageLimit, default: 1_000 }),
       queryParameter('reverse', 'Lists in descending order.', flag),
       queryParameter(
         'delimiter',
         'Groups keys that contain the delimiter after the prefix into one `prefix` row.',
-        {
-          ...keySchema,
-          maxLength: delimiterBytesMax,
-        },
+        { ...keySchema, maxLength: delimiterBytesMax },
       ),
       queryParameter('values', 'Includes the values, up to 8 MiB per page.', flag),
       queryParameter('includeTtl', 'Includes the remaining TTL of each key that has one.', flag),
@@ -119,12 +107,7 @@ export const historyOperations = {
     summary: 'Lists the retained versions of a key, latest first',
     parameters: [
       queryKey,
-      queryParameter('limit', 'The maximum number of versions per page.', {
-        type: 'integer',
-        minimum: 1,
-        maximum: 1_000,
-        default: 100,
-      }),
+      queryParameter('limit', 'The maximum number of versions per page.', { ...pageLimit, default: 100 }),
       queryParameter('after', 'Continues after the previous page.', {
         ...text,
         pattern: '^[1-9][0-9]{0,14}$',
@@ -144,11 +127,11 @@ export const exportOperations = {
     parameters: [
       ...range,
       queryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.', flag),
-      queryParameter('limit', 'Returns one page of at most this many keys as JSON, instead of a stream.', {
-        type: 'integer',
-        minimum: 1,
-        maximum: 1_000,
-      }),
+      queryParameter(
+        'limit',
+        'Returns one page of at most this many keys as JSON, instead of a stream.',
+        pageLimit,
+      ),
       queryParameter('after', 'Starts after this key.', keySchema),
       requestId,
     ],
@@ -213,11 +196,11 @@ export const watchOperations = {
         ...text,
         pattern: '^[0-9]+[.][A-Za-z0-9_-]+$',
       }),
-      queryParameter('wait', 'Long-polls instead of streaming: the maximum seconds to wait for a change.', {
-        type: 'integer',
-        minimum: 0,
-        maximum: 60,
-      }),
+      queryParameter(
+        'wait',
+        'Long-polls instead of streaming: the maximum seconds to wait for a change.',
+        waitSeconds,
+      ),
       headerParameter(
         'Last-Event-ID',
         'The last `id` of an interrupted stream. Takes precedence over `since`.',
@@ -250,10 +233,7 @@ const importOperation = (operationId: string) => ({
     queryParameter(
       'missingOwner',
       'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
-      {
-        ...text,
-        enum: ['report'],
-      },
+      { ...text, enum: ['report'] },
     ),
     idempotencyKey,
   ],

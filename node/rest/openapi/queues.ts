@@ -12,11 +12,8 @@ import {
   waitedHeader,
   writeErrorCodes,
 } from './components.js';
-import { keySchema } from './schema-builders.js';
+import { json, keySchema, waitSeconds } from './schema-builders.js';
 
-const json = (schema: string) => ({
-  'application/json': { schema: { $ref: `#/components/schemas/${schema}` } },
-});
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
 
 export const claimOperations = {
@@ -38,11 +35,7 @@ export const claimOperations = {
         maximum: claimSecondsMax,
         default: 30,
       }),
-      queryParameter('wait', 'Seconds to wait if no job is available.', {
-        type: 'integer',
-        minimum: 0,
-        maximum: 60,
-      }),
+      queryParameter('wait', 'Seconds to wait if no job is available.', waitSeconds),
       queryParameter('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
         type: 'integer',
         minimum: 0,
@@ -52,10 +45,7 @@ export const claimOperations = {
       queryParameter(
         'retryAfter',
         'Seconds of backoff after the first attempt. It doubles with each further attempt.',
-        {
-          ...seconds,
-          default: defaultRetryPolicy.retryAfterMs / 1_000,
-        },
+        { ...seconds, default: defaultRetryPolicy.retryAfterMs / 1_000 },
       ),
       queryParameter(
         'maxRetryAfter',

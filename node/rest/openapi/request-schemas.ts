@@ -3,8 +3,8 @@
  * handle unions poorly, so unions become flat schemas whose conditional rules are in `allOf`.
  */
 import * as z from 'zod';
-import { batchSchema } from '../routes/batch-body.js';
-import { transactionSchema } from '../routes/transaction-body.js';
+import { batchSchema } from '../routes/batch-endpoint.js';
+import { transactionSchema } from '../routes/transaction-endpoint.js';
 
 type Schema = z.core.JSONSchema.JSONSchema;
 

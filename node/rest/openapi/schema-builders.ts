@@ -33,3 +33,15 @@ export function object(properties: Record<string, object>, optional: string[] = 
 export function oneOf(...values: string[]) {
   return { type: 'string', enum: values };
 }
+
+export const flag = { type: 'boolean', default: false };
+export const waitSeconds = { type: 'integer', minimum: 0, maximum: 60 };
+export const nextAfter = {
+  ...text,
+  description: 'Present if more may follow. Pass it as `after` to get the next page.',
+};
+
+/** Returns the content of a JSON body that has a named schema. */
+export function json(schema: string) {
+  return { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } };
+}

@@ -5,7 +5,7 @@
 import { errorKinds } from '../../../core/errors.js';
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
 import { requestSchemas } from './request-schemas.js';
-import { count, integer, object, oneOf, text, valueForms, version } from './schema-builders.js';
+import { count, integer, nextAfter, object, oneOf, text, valueForms, version } from './schema-builders.js';
 import { transferSchemas } from './transfer-schemas.js';
 
 const claimExpiresIn = { type: 'number', description: 'Seconds until the job claim expires.' } as const;
@@ -18,11 +18,12 @@ const seconds = {
   type: 'number',
   description: 'Seconds until the key expires, unless it is renewed.',
 } as const;
+const valueFields = ['value', 'valueBase64', 'contentType'];
 const identity = { id: text, storeId: text };
 
 const transactionRow = object(
   { key: text, ...valueForms, contentType: text, version, absent: { type: 'boolean' } },
-  ['value', 'valueBase64', 'contentType', 'version', 'absent'],
+  [...valueFields, 'version', 'absent'],
 );
 
 export const schemas = {
@@ -54,17 +55,7 @@ export const schemas = {
           code: text,
           detail: text,
         },
-        [
-          'version',
-          'value',
-          'valueBase64',
-          'contentType',
-          'expiresIn',
-          'claimExpiresIn',
-          'replayed',
-          'code',
-          'detail',
-        ],
+        ['version', ...valueFields, 'expiresIn', 'claimExpiresIn', 'replayed', 'code', 'detail'],
       ),
     },
   }),
@@ -85,13 +76,10 @@ export const schemas = {
             version,
             expiresIn: seconds,
           },
-          ['key', 'prefix', 'value', 'valueBase64', 'contentType', 'version', 'expiresIn'],
+          ['key', 'prefix', ...valueFields, 'version', 'expiresIn'],
         ),
       },
-      nextAfter: {
-        ...text,
-        description: 'Present if more may follow. Pass it as `after` to get the next page.',
-      },
+      nextAfter,
       count: { ...count, description: 'With `count=true`: the number of keys, and the only field.' },
     },
     ['keys', 'nextAfter', 'count'],
@@ -115,10 +103,7 @@ export const schemas = {
           ['deleted', 'created', 'expiring', 'bytes', 'contentType', 'value', 'valueBase64'],
         ),
       },
-      nextAfter: {
-        ...text,
-        description: 'Present if more may follow. Pass it as `after` to get the next page.',
-      },
+      nextAfter,
     },
     ['nextAfter'],
   ),
@@ -145,9 +130,7 @@ export const schemas = {
     ['value', 'partition', 'epoch', 'acks', 'expiresIn', 'claimExpiresIn', 'deadLettered'],
   ),
   ClaimResult: object({ key: text, ...valueForms, contentType: text, version, claimExpiresIn, attempt }, [
-    'value',
-    'valueBase64',
-    'contentType',
+    ...valueFields,
     'attempt',
   ]),
   TransactionResult: object(
@@ -171,7 +154,8 @@ export const schemas = {
     changes: {
       type: 'array',
       items: object({ key: text, ...valueForms, contentType: text, version, deleted: { type: 'boolean' } }, [
-        ...['value', 'valueBase64', 'contentType', 'deleted'],
+        ...valueFields,
+        'deleted',
       ]),
     },
     cursor: { ...text, description: 'Pass it as `since` to continue.' },
@@ -291,10 +275,7 @@ export const schemas = {
         type: 'array',
         items: object({
           slot: { ...integer, description: 'The wall clock in milliseconds divided by `slotMs`.' },
-          failed: {
-            type: 'integer',
-            description: 'The number of requests that failed with a 5xx status.',
-          },
+          failed: { type: 'integer', description: 'The number of requests that failed with a 5xx status.' },
           counts: {
             type: 'array',
             description:

@@ -1,5 +1,5 @@
 /** The response schemas of export and import. */
-import { count, object, text, valueForms, version } from './schema-builders.js';
+import { count, nextAfter, object, text, valueForms, version } from './schema-builders.js';
 
 const keyList = { type: 'array', items: text };
 
@@ -44,10 +44,7 @@ export const transferSchemas = {
     {
       keys: { type: 'array', items: exportRow },
       omitted: { ...count, description: 'The number of keys on this page that have no row.' },
-      nextAfter: {
-        ...text,
-        description: 'Present if more may follow. Pass it as `after` to get the next page.',
-      },
+      nextAfter,
     },
     ['nextAfter'],
   ),

@@ -6,20 +6,37 @@ import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import {
   batchBytesMax,
+  batchItemsMax,
   type BatchCommand,
+  type BatchItem,
   type BatchItemResult,
   type BatchResult,
 } from '../../service/operations/batch.js';
-import { remainingTtlSeconds } from '../../service/json-fields.js';
+import { contentTypeField, remainingTtlSeconds } from '../../service/json-fields.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../../service/versions.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type SplitTarget } from '../key-path.js';
 import { preconditionFailureMessages, toErrorCode, lockLostMessage } from './kv-response.js';
 import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
 import { jsonResponse } from './transaction-response.js';
-import { batchKeyLengthMax, parseBatch } from './batch-body.js';
+import * as z from 'zod';
+import { boundedArray, operationUnion, validate } from '../../service/json-validation.js';
+import { withCurrentNames } from '../../service/legacy-names.js';
+import { getCommand } from '../../service/operations/get.js';
+import {
+  deleteSchema,
+  ifMatchField,
+  keyField,
+  putSchema,
+  toDelete,
+  toKey,
+  toPut,
+  ttlField,
+} from '../../service/write-fields.js';
+import { secondsToMs } from '../../service/write.js';
+import { parseJson } from '../json-body.js';
 
 type BatchRequest = BatchCommand & { idempotencyKey: string };
 
@@ -57,13 +74,7 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
     return { ...request, items: parseBatch(body, request.idempotencyKey, this.limits) };
   }
 
-  perform(
-    _method: string,
-    command: BatchRequest,
-    _body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: BatchRequest, caller: Caller, respond: Respond): void {
     this.service.execute(caller, command, batchResponse, respond);
   }
 }
@@ -82,8 +93,12 @@ function itemJson(result: BatchItemResult): ItemJson {
   switch (result.type) {
     case 'found': {
       const { version, contentType, value } = result.row;
-      const type = contentType === '' ? {} : { contentType };
-      return { status: 200, ...valueFields(value), ...type, version: formatVersion(version) };
+      return {
+        status: 200,
+        ...valueFields(value),
+        ...contentTypeField(contentType),
+        version: formatVersion(version),
+      };
     }
     case 'applied':
       return {
@@ -131,4 +146,59 @@ function overallStatus(results: readonly ItemJson[]): number {
     if ((status === 429 || status >= 500) && found === 200) found = status;
   }
   return found;
+}
+
+const operation = operationUnion([
+  z.strictObject({ op: z.literal('get'), key: keyField }),
+  putSchema({ op: z.literal('put') }),
+  deleteSchema({ op: z.literal('delete') }),
+  z.strictObject({ op: z.literal('renew'), key: keyField, ttl: ttlField, ifMatch: ifMatchField }),
+]);
+
+export const batchSchema = boundedArray(z.preprocess(withCurrentNames, operation), batchItemsMax).describe(
+  'The operations are independent. Those on one key are performed in order.',
+);
+
+/** Validates about three times as fast as the schema that it is compiled from. */
+const compiledSchema = z.compile(batchSchema);
+
+/** Limits the idempotency key of a batch. Each write appends its position to it. */
+export const batchKeyLengthMax = 255 - `#${batchItemsMax}`.length;
+
+/**
+ * Returns the commands of a batch.
+ *
+ * @param idempotencyKey - That of the whole batch; '' if it has none.
+ * @throws KvorumError if the body is malformed.
+ */
+function parseBatch(body: Uint8Array, idempotencyKey: string, limits: Limits): BatchItem[] {
+  return validate(compiledSchema, parseJson(body), 'the body', 'operation').map((row, index) =>
+    toItem(row, `operation ${index}`, idempotencyKey === '' ? '' : `${idempotencyKey}#${index}`, limits),
+  );
+}
+
+function toItem(
+  row: z.output<typeof operation>,
+  where: string,
+  idempotencyKey: string,
+  limits: Limits,
+): BatchItem {
+  switch (row.op) {
+    case 'get':
+      return getCommand(toKey(row.key, where));
+    case 'put':
+      return Object.assign(toPut(row, where, limits), { idempotencyKey, waitMs: null });
+    case 'delete':
+      return Object.assign(toDelete(row, where), { idempotencyKey });
+    case 'renew': {
+      const version = row.ifMatch?.[0] ?? null;
+      return {
+        type: 'renew',
+        key: toKey(row.key, where),
+        version,
+        ttlMs: secondsToMs(row.ttl),
+        idempotencyKey,
+      };
+    }
+  }
 }

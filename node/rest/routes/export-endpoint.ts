@@ -4,17 +4,18 @@
  * response is one page as JSON.
  */
 import { Buffer } from 'node:buffer';
-import { KvorumError } from '../../../core/errors.js';
 import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import type { Clock } from '../../ports.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type SplitTarget } from '../key-path.js';
-import { parseBooleanParameter, parseListQuery, rangeParameters } from './range-request.js';
+import { parseListQuery, rangeParameters } from './range-request.js';
 import { failureResponse, rangeJsonResponse } from './range-response.js';
+import { parseBooleanParameter } from '../request-fields.js';
+import { decodeKey } from '../../service/json-fields.js';
 
 const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
@@ -35,10 +36,6 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
     private readonly clock: Clock,
   ) {}
 
-  bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This request must not have a body.');
-  }
-
   accept(_head: RequestHead, target: SplitTarget): ExportRequest {
     const parameters = parseQuery(target.query, exportParameters);
     const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
@@ -47,13 +44,7 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
   }
 
   /** The first page determines the status. */
-  perform(
-    _method: string,
-    apiRequest: ExportRequest,
-    _body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(apiRequest: ExportRequest, caller: Caller, respond: Respond): void {
     const format = ({ isPaged }: ExportRequest, page: ExportResult) => {
       if (page.type !== 'found') return failureResponse(page);
       return isPaged ? pageResponse(page) : streamResponse(new ExportStream(this.clock, page));
@@ -63,11 +54,7 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
 }
 
 function pageResponse({ rows, omitted, after }: ExportPage): HttpResponse {
-  return rangeJsonResponse({
-    keys: rows,
-    omitted,
-    nextAfter: after === null ? undefined : Buffer.from(after).toString(),
-  });
+  return rangeJsonResponse({ keys: rows, omitted, nextAfter: after === null ? undefined : decodeKey(after) });
 }
 
 function streamResponse(source: ResponseBodySource): HttpResponse {

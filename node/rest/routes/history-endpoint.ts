@@ -1,19 +1,20 @@
 /** `/v1/history`: lists the retained versions of a key, latest first. */
-import { Buffer } from 'node:buffer';
-import { KvorumError } from '../../../core/errors.js';
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import type { HistoricalVersion } from '../../../core/protocol/messages/history.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseRequestKey, parseQuery, type SplitTarget } from '../key-path.js';
-import { parseBooleanParameter } from './range-request.js';
+import {} from './range-request.js';
 import { failureResponse, rangeJsonResponse } from './range-response.js';
 import { valueFields } from '../../../platform/value-fields.js';
+import { malformedQuery } from '../../service/write.js';
+import { parseBooleanParameter } from '../request-fields.js';
+import { contentTypeField, decodeKey } from '../../service/json-fields.js';
 
 const defaultLimit = 100;
 const limitMax = 1_000;
@@ -24,15 +25,11 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
 
   constructor(private readonly service: KvService) {}
 
-  bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This request must not have a body.');
-  }
-
   accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
     const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
     const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
-    if (limit > limitMax) throw malformed(`limit must be at most ${limitMax}`);
+    if (limit > limitMax) throw malformedQuery(`limit must be at most ${limitMax}`);
     const throughSeq = parsePositiveInteger(parameters, 'after') ?? 0;
     const historyQuery = {
       key,
@@ -48,13 +45,7 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
     };
   }
 
-  perform(
-    _method: string,
-    command: HistoryCommand,
-    _body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: HistoryCommand, caller: Caller, respond: Respond): void {
     this.service.execute(caller, command, historyResponse, respond);
   }
 }
@@ -70,25 +61,26 @@ function historyResponse(
     ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
   }));
   const after = nextSeq === 0 ? {} : { nextAfter: String(nextSeq) };
-  return rangeJsonResponse({ key: Buffer.from(key).toString('utf8'), versions, ...after });
+  return rangeJsonResponse({ key: decodeKey(key), versions, ...after });
 }
 
 function rowOf(change: HistoricalVersion, hasValue: boolean): object {
   const { isDelete, created, contentType, valueBytes, value } = change;
   const version = formatVersion(change.version);
   if (isDelete) return { version, deleted: true };
-  const type = contentType === '' ? {} : { contentType };
   const first = created ? { created } : {};
-  return { version, ...first, bytes: valueBytes, ...type, ...(hasValue ? valueFields(value) : {}) };
+  return {
+    version,
+    ...first,
+    bytes: valueBytes,
+    ...contentTypeField(contentType),
+    ...(hasValue ? valueFields(value) : {}),
+  };
 }
 
 function parsePositiveInteger(parameters: ReadonlyMap<string, string>, name: string): number | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
-  throw malformed(`${name} must be a positive integer`);
-}
-
-function malformed(reason: string): KvorumError {
-  return new KvorumError('malformed-query', `Nothing was applied: ${reason}.`);
+  throw malformedQuery(`${name} must be a positive integer`);
 }

@@ -33,7 +33,7 @@ export class ImportLimiter {
   }
 }
 
-export class ImportSlot {
+class ImportSlot {
   private bytes = 0;
   private waitedMs = 0;
   /** When the current wait for client data started. Null if the server is processing. */

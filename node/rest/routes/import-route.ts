@@ -7,13 +7,13 @@ import { randomId } from '../../../platform/random.js';
 import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/import-file.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { RequestAuthorizer, AuthContext } from '../auth/authorizer.js';
+import type { AuthContext, RequestAuthorizer } from '../auth/authorizer.js';
 import { authorizeRequest } from '../auth/auth-middleware.js';
 import { parseQuery, splitTarget } from '../key-path.js';
-import { parseBooleanParameter } from './range-request.js';
-import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
+import {} from './range-request.js';
+import { checkIdempotencyKey, parseBooleanParameter, rejectConditions } from '../request-fields.js';
 import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
-import { throttleBody, waitForCapacity } from './throttled-body.js';
+import type { IncomingMessage } from 'node:http';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
@@ -116,4 +116,43 @@ async function discardBody(request: Request): Promise<void> {
   const ended = new Promise<void>((resolve) => void request.once('close', resolve).once('end', resolve));
   request.resume();
   await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, discardForMs))]);
+}
+
+/** Bytes read between two checks. An import that is smaller than this is never delayed. */
+const burstBytes = 128 * 1024;
+/** Long delays are divided into steps, so that a closed connection is noticed. */
+const stepMsMax = 250;
+
+/** Yields the chunks of a request body, and charges each to the client. */
+async function* throttleBody(
+  request: IncomingMessage,
+  authorizer: RequestAuthorizer,
+  auth: AuthContext,
+): AsyncGenerator<Uint8Array> {
+  let uncheckedBytes = 0;
+  for await (const chunk of request as AsyncIterable<Uint8Array>) {
+    uncheckedBytes += chunk.length;
+    if (uncheckedBytes > burstBytes) {
+      uncheckedBytes = chunk.length;
+      await waitForCapacity(request, authorizer, auth);
+    }
+    authorizer.charge(auth, chunk.length);
+    yield chunk;
+  }
+}
+
+/** Resolves when an import may continue. Rejects if the connection closes while it waits. */
+async function waitForCapacity(
+  { socket }: IncomingMessage,
+  authorizer: RequestAuthorizer | null,
+  auth: AuthContext,
+): Promise<void> {
+  for (;;) {
+    // Time that the worker spends is not the client's inactivity, so it restarts the idle timeout.
+    socket.setTimeout(socket.timeout ?? 0);
+    const delayMs = authorizer?.delayMs(auth) ?? 0;
+    if (delayMs <= 0) return;
+    if (socket.destroyed) throw new Error('the connection closed while the import was throttled');
+    await new Promise((resolve) => setTimeout(resolve, Math.min(delayMs, stepMsMax)));
+  }
 }

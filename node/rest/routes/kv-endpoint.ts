@@ -1,11 +1,10 @@
 /** `/v1/kv`: requests for one key. */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { HttpResponse } from '../../../platform/http/response.js';
 import { operationFor } from '../../service/commands.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import type { SplitTarget } from '../key-path.js';
 import { parseKeyCommand, type KeyCommand } from './kv-request.js';
@@ -37,13 +36,7 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
     return command;
   }
 
-  perform(
-    _method: string,
-    command: KeyCommand,
-    body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: KeyCommand, caller: Caller, respond: Respond, body: Uint8Array): void {
     const { service } = this;
     switch (command.type) {
       case 'get':

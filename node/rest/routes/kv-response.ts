@@ -1,5 +1,4 @@
 /** Formats the results of single-key commands as HTTP responses. */
-import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { NotApplied, NotAppliedReason, Version } from '../../../core/protocol/model/operation.js';
 import { toAsciiJson, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
@@ -10,6 +9,7 @@ import type { PutCommand, PutResult } from '../../service/operations/put.js';
 import type { RenewCommand } from '../../service/operations/renew.js';
 import type { AppliedWrite, PreconditionFailed } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/versions.js';
+import { decodeKey } from '../../service/json-fields.js';
 
 type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?: string };
 
@@ -46,12 +46,7 @@ export function toErrorCode(reason: NotAppliedReason): ErrorCode {
   return errorCodes[reason];
 }
 
-/** Decodes a key. */
-export function decodeKey(bytes: Uint8Array): string {
-  return (bytes instanceof Buffer ? bytes : Buffer.from(bytes)).toString();
-}
-
-function notApplied(outcome: NotApplied, what: string): HttpResponse {
+function notAppliedResponse(outcome: NotApplied, what: string): HttpResponse {
   return problemResponse(toErrorCode(outcome.reason), `${what}: ${outcome.detail}`);
 }
 
@@ -90,7 +85,7 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
     case 'lockLost':
       return problemResponse('ttl-expired', lockLostMessage);
     case 'notApplied':
-      return notApplied(result, 'Nothing was applied');
+      return notAppliedResponse(result, 'Nothing was applied');
     case 'unknown':
       return problemResponse(
         'outcome-unknown',
@@ -143,7 +138,7 @@ export function getVersionResponse({ version }: GetVersionCommand, result: GetVe
 }
 
 function readResponse(result: ReadResult): HttpResponse {
-  if (result.type === 'notApplied') return notApplied(result, 'The key could not be read');
+  if (result.type === 'notApplied') return notAppliedResponse(result, 'The key could not be read');
   const headers = result.staleMs === null ? [] : ['Kvorum-Stale-Ms', String(Math.ceil(result.staleMs))];
   if (result.expiresInMs !== undefined) headers.push('Kvorum-Expires-In', String(result.expiresInMs / 1_000));
   if (result.type === 'found') {

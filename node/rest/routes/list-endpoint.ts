@@ -1,10 +1,9 @@
 /** `/v1/keys`: lists, counts or deletes the keys in a range. */
-import { KvorumError } from '../../../core/errors.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { DeleteRangeResult } from '../../service/operations/delete-range.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type SplitTarget } from '../key-path.js';
 import { toErrorCode } from './kv-response.js';
@@ -24,23 +23,13 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
 
   constructor(private readonly service: KvService) {}
 
-  bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This request must not have a body.');
-  }
-
   accept(head: RequestHead, { query }: SplitTarget): RangeCommand {
     if (head.method !== 'DELETE') return parseListCommand(parseQuery(query, listParameters));
     rejectConditions(head);
     return parseRangeDelete(parseQuery(query, deletionParameters));
   }
 
-  perform(
-    _method: string,
-    command: RangeCommand,
-    _body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: RangeCommand, caller: Caller, respond: Respond): void {
     if (command.type === 'list') this.service.execute(caller, command, listResponse, respond);
     else this.service.execute(caller, command, deleteRangeResponse, respond);
   }

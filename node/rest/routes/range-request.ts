@@ -1,6 +1,5 @@
 /** Parses the range and listing options of a multi-key request. Invalid input throws `malformed-query`. */
 import { Buffer } from 'node:buffer';
-import { KvorumError } from '../../../core/errors.js';
 import {
   commonPrefix,
   endOfPrefix,
@@ -16,6 +15,8 @@ import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import { delimiterBytesMax } from '../../../core/protocol/messages/range-read.js';
 import type { DeleteRangeCommand } from '../../service/operations/delete-range.js';
 import { pageBytesMax, rangeQuery, type ListCommand } from '../../service/operations/list.js';
+import { malformedQuery } from '../../service/write.js';
+import { parseBooleanParameter, parseConsistency } from '../request-fields.js';
 
 type Parameters = ReadonlyMap<string, string>;
 
@@ -38,11 +39,12 @@ function parseRange(parameters: Parameters): { range: KeyRange; prefix: Uint8Arr
   const start = parseBytes(parameters, 'start');
   const end = parseBytes(parameters, 'end');
   if (prefix !== null) {
-    if (start !== null || end !== null) throw malformed('prefix cannot be combined with start or end');
+    if (start !== null || end !== null) throw malformedQuery('prefix cannot be combined with start or end');
     return { range: rangeOfPrefix(prefix), prefix };
   }
   const range = { start: start === null || start.length === 0 ? minDataKey : start, end };
-  if (end !== null && Buffer.compare(range.start, end) >= 0) throw malformed('start must sort before end');
+  if (end !== null && Buffer.compare(range.start, end) >= 0)
+    throw malformedQuery('start must sort before end');
   return { range, prefix: commonPrefix(range) };
 }
 
@@ -58,13 +60,12 @@ export function parseListQuery(parameters: Parameters): RangeQuery {
   const { range, prefix } = parseRange(parameters);
   const isReverse = parseBooleanParameter(parameters, 'reverse');
   const delimiter = parseBytes(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
-  if (parameters.has('delimiter') && delimiter.length === 0) throw malformed('delimiter must not be empty');
+  if (parameters.has('delimiter') && delimiter.length === 0)
+    throw malformedQuery('delimiter must not be empty');
   const isCount = parseBooleanParameter(parameters, 'count');
   if (isCount && [...parameters.keys()].some((name) => pageOnlyParameters.has(name)))
-    throw malformed(`count cannot be combined with ${[...pageOnlyParameters].join(', ')}`);
-  const consistency = parameters.get('consistency') ?? 'linearizable';
-  if (consistency !== 'linearizable' && consistency !== 'eventual')
-    throw malformed('consistency must be linearizable or eventual');
+    throw malformedQuery(`count cannot be combined with ${[...pageOnlyParameters].join(', ')}`);
+  const consistency = parseConsistency(parameters);
   // The delimiter applies after an explicit `prefix` only. With `start` and `end`, it applies to the entire
   // key.
   const grouping = { delimiter, prefix: parameters.has('prefix') ? prefix : noBytes };
@@ -81,7 +82,7 @@ export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = parseRange(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
   if (isAll !== parseBooleanParameter(parameters, 'all'))
-    throw malformed(
+    throw malformedQuery(
       isAll
         ? 'this would delete every key; specify all=true to confirm'
         : 'all cannot be combined with a range',
@@ -106,7 +107,7 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
   // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
     Buffer.compare(resumeAt, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
-  if (!inRange) throw malformed('after is outside the range; pass nextAfter of the previous page');
+  if (!inRange) throw malformedQuery('after is outside the range; pass nextAfter of the previous page');
   return { ...query, range: remainingRange(range, isReverse ? after : resumeAt, isReverse) };
 }
 
@@ -114,26 +115,14 @@ function parseBytes(parameters: Parameters, name: string, bytesMax = keyBytesUpp
   const text = parameters.get(name);
   if (text === undefined) return null;
   const bytes = Buffer.from(text);
-  if (bytes.length > bytesMax) throw malformed(`${name} must be at most ${bytesMax} bytes long`);
-  if (bytes.includes(0)) throw malformed(`${name} contains a zero byte`);
+  if (bytes.length > bytesMax) throw malformedQuery(`${name} must be at most ${bytesMax} bytes long`);
+  if (bytes.includes(0)) throw malformedQuery(`${name} contains a zero byte`);
   return bytes;
-}
-
-/** Parses a boolean parameter, which defaults to false. */
-export function parseBooleanParameter(parameters: Parameters, name: string): boolean {
-  const text = parameters.get(name);
-  if (text !== undefined && text !== 'true' && text !== 'false')
-    throw malformed(`${name} must be true or false`);
-  return text === 'true';
 }
 
 function parseLimit(parameters: Parameters): number {
   const text = parameters.get('limit') ?? String(rowsMax);
   const limit = /^\d{1,4}$/.test(text) ? Number(text) : 0;
-  if (limit < 1 || limit > rowsMax) throw malformed(`limit must be an integer from 1 to ${rowsMax}`);
+  if (limit < 1 || limit > rowsMax) throw malformedQuery(`limit must be an integer from 1 to ${rowsMax}`);
   return limit;
-}
-
-function malformed(reason: string): KvorumError {
-  return new KvorumError('malformed-query', `Nothing was applied: ${reason}.`);
 }

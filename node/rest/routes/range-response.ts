@@ -1,23 +1,22 @@
 /** Formats the results and errors of range reads as JSON responses. */
-import { Buffer } from 'node:buffer';
 import type { RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import { formatVersion } from '../../service/versions.js';
-import { toErrorCode, decodeKey } from './kv-response.js';
-import { remainingTtlSeconds } from '../../service/json-fields.js';
+import { toErrorCode } from './kv-response.js';
+import { contentTypeField, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
+import { jsonResponse } from './transaction-response.js';
 
 export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
 
 export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
   if (version === null) return { prefix: decodeKey(key) };
-  const type = contentType === '' ? {} : { contentType };
   return {
     key: decodeKey(key),
     ...(hasValue ? valueFields(value) : {}),
-    ...type,
+    ...contentTypeField(contentType),
     version: formatVersion(version),
   };
 }
@@ -39,6 +38,5 @@ export function failureResponse(failure: RangeFailure): HttpResponse {
 }
 
 export function rangeJsonResponse(body: object): HttpResponse {
-  const headers = ['Content-Type', 'application/json', 'Cache-Control', 'no-cache'];
-  return { status: 200, headers, body: Buffer.from(`${JSON.stringify(body)}\n`) };
+  return jsonResponse(200, body, ['Cache-Control', 'no-cache']);
 }

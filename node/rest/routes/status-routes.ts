@@ -22,8 +22,7 @@ import {
   authorizeRequest,
 } from '../auth/auth-middleware.js';
 import { parseRequestKey, parseQuery, splitTarget } from '../key-path.js';
-import { openApi30Document } from '../openapi/openapi30.js';
-import { openApiDocument } from '../openapi/openapi.js';
+import { openApi30Document, openApiDocument } from '../openapi/openapi.js';
 import {
   addProbeRoutes,
   installOriginGuard,
@@ -38,7 +37,6 @@ import type { KvService } from '../../service/kv-service.js';
 import { addDataBrowser, dataBrowserPath } from './data-browser.js';
 import { addImportRoute, importParameters, importPath } from './import-route.js';
 import { sanitizeRequestId } from '../request-id.js';
-import { StatusThrottle } from '../status-throttle.js';
 import { localViewHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
 
 export interface StatusAppOptions {
@@ -185,4 +183,35 @@ function parseSlot(text = '0'): number {
 function requireRing<T>(value: T | null): T {
   if (value === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   return value;
+}
+
+const waitingMax = 256;
+
+/**
+ * Rate limiter that caps status requests at half of a worker's time. After each request, it pauses for as
+ * long as that request took.
+ */
+export class StatusThrottle {
+  private readonly waiting: (() => void)[] = [];
+  private isTaken = false;
+
+  constructor(private readonly now: () => number) {}
+
+  /** Runs or queues `run`. Returns false if the queue is full. */
+  take(run: () => void): boolean {
+    if (this.waiting.length >= waitingMax) return false;
+    this.waiting.push(run);
+    if (!this.isTaken) this.next();
+    return true;
+  }
+
+  private next(): void {
+    const run = this.waiting.shift();
+    this.isTaken = run !== undefined;
+    if (run === undefined) return;
+    const startedAt = this.now();
+    run();
+    // Also count the work that the handler deferred to the end of this event loop iteration.
+    setImmediate(() => setTimeout(() => this.next(), this.now() - startedAt));
+  }
 }

@@ -1,16 +1,22 @@
 /** `/v1/txn`: atomic operations on keys of one `{tag}`. */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { HttpResponse } from '../../../platform/http/response.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { TransactionCommand } from '../../service/operations/transaction.js';
-import type { Endpoint } from '../endpoint.js';
+import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type SplitTarget } from '../key-path.js';
 import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
-import { parseTransaction } from './transaction-body.js';
 import { transactionResponse } from './transaction-response.js';
+import * as z from 'zod';
+import { delaySecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
+import { transactionItemsMax } from '../../../core/protocol/model/transaction.js';
+import { boundedArray, operationUnion, strictRow, validate } from '../../service/json-validation.js';
+import { withCurrentNames } from '../../service/legacy-names.js';
+import * as fields from '../../service/write-fields.js';
+import { secondsToMs } from '../../service/write.js';
+import { parseJson } from '../json-body.js';
 
 export class TransactionEndpoint implements Endpoint<TransactionCommand> {
   readonly executesCommands = true;
@@ -41,13 +47,96 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
     return parseTransaction(body, idempotencyKey, this.limits);
   }
 
-  perform(
-    _method: string,
-    command: TransactionCommand,
-    _body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: TransactionCommand, caller: Caller, respond: Respond): void {
     this.service.execute(caller, command, transactionResponse, respond);
   }
+}
+
+const onlyTrue = z.literal(true, 'must be true').optional();
+const condition = strictRow(
+  { key: fields.keyField, version: fields.versionField.optional(), absent: onlyTrue, exists: onlyTrue },
+  { exactlyOne: ['version', 'absent', 'exists'] },
+).describe('Has exactly one of `version`, `absent` and `exists`.');
+
+const integer = z.int('must be an integer of at most 2^53 - 1').meta({ format: 'int64' });
+const increment = strictRow(
+  {
+    op: z.literal('increment'),
+    ...fields.conditionalShape,
+    by: integer,
+    min: integer.nullish(),
+    max: integer.nullish(),
+    ttl: fields.ttlField.optional(),
+  },
+  { atMostOne: [fields.conditionNames] },
+);
+
+const delayMessage = `must be a number of seconds from 0 to ${delaySecondsMax}`;
+const delay = z.number(delayMessage).min(0, delayMessage).max(delaySecondsMax, delayMessage);
+const enqueue = strictRow(
+  {
+    op: z.literal('enqueue'),
+    key: fields.keyField,
+    ...fields.valueShape,
+    delay: delay.describe('Seconds before an enqueued job can be claimed.').optional(),
+  },
+  {
+    exactlyOne: fields.valueNames,
+    documented: [{ properties: { key: { pattern: fields.tagPattern, maxLength: maxQueueNameBytes } } }],
+  },
+);
+
+const write = operationUnion([
+  fields.putSchema({ op: z.literal('put') }),
+  fields.deleteSchema({ op: z.literal('delete') }),
+  increment,
+  enqueue,
+]);
+
+const isEmpty = { maxItems: 0 };
+/** A list may be null, which is how Go serializes an empty slice. */
+export const transactionSchema = strictRow(
+  {
+    if: boundedArray(condition, transactionItemsMax).nullish(),
+    do: boundedArray(z.preprocess(withCurrentNames, write), transactionItemsMax).nullish(),
+    read: boundedArray(fields.keyField, transactionItemsMax).nullish(),
+  },
+  { documented: [{ not: { properties: { if: isEmpty, do: isEmpty, read: isEmpty } } }] },
+).describe(
+  'Specifies at least one key. Different keys must have the same {tag}, and `do` writes each at most once.',
+);
+
+/** Returns the command that a body describes. Throws `KvorumError`. */
+function parseTransaction(body: Uint8Array, idempotencyKey: string, limits: Limits): TransactionCommand {
+  const parts = validate(transactionSchema, parseJson(body), 'the body');
+  return {
+    type: 'transaction',
+    conditions: (parts.if ?? []).map(({ key, version = null, absent }, index) => ({
+      key: fields.toKey(key, `if ${index}`),
+      version,
+      exists: absent === undefined,
+    })),
+    writes: (parts.do ?? []).map((row, index) => toWrite(row, `do ${index}`, limits)),
+    reads: (parts.read ?? []).map((key, index) => fields.toKey(key, `read ${index}`)),
+    idempotencyKey,
+  };
+}
+
+function toWrite(row: z.output<typeof write>, where: string, limits: Limits): TransactionWrite {
+  if (row.op === 'put') return fields.toPut(row, where, limits);
+  if (row.op === 'delete') return fields.toDelete(row, where);
+  const key = fields.toKey(row.key, where, limits.maxKeyBytes);
+  if (row.op === 'enqueue') {
+    const { contentType = '', delay = 0 } = row;
+    return {
+      type: 'enqueue',
+      key,
+      value: fields.toValue(row, where, limits),
+      contentType,
+      delayMs: secondsToMs(delay),
+    };
+  }
+  const { by, min = null, max = null, ttl } = row;
+  const ttlMs = ttl === undefined ? null : secondsToMs(ttl);
+  return { type: 'increment', key, by, min, max, condition: fields.toCondition(row), ttlMs };
 }

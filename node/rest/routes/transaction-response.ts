@@ -10,7 +10,8 @@ import type { TransactionResult } from '../../service/operations/transaction.js'
 import { valueFields } from '../../../platform/value-fields.js';
 import type { RejectedTransaction, TransactionFailure } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/versions.js';
-import { preconditionFailureMessages, toErrorCode, appliedWriteResponse, decodeKey } from './kv-response.js';
+import { preconditionFailureMessages, toErrorCode, appliedWriteResponse } from './kv-response.js';
+import { contentTypeField, decodeKey } from '../../service/json-fields.js';
 
 const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
   condition: [
@@ -30,8 +31,12 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
 /** Returns the JSON form of a row that a transaction has read. */
 export function rowJson({ key, version, contentType, value }: TransactionRow): object {
   if (version === null) return { key: decodeKey(key), absent: true };
-  const type = contentType === '' ? {} : { contentType };
-  return { key: decodeKey(key), ...valueFields(value), ...type, version: formatVersion(version) };
+  return {
+    key: decodeKey(key),
+    ...valueFields(value),
+    ...contentTypeField(contentType),
+    version: formatVersion(version),
+  };
 }
 
 /** Returns a response with a JSON body. */

@@ -1,16 +1,18 @@
 /** `/v1/watch`: committed changes, as server-sent events or by long polling. */
-import { KvorumError } from '../../../core/errors.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { WatchCommand } from '../../service/watch/watch-command.js';
+import { invalidWatchError, type WatchCommand } from '../../service/watch/watch-command.js';
 import type { ApiMetrics } from '../api-metrics.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint, Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import type { SplitTarget } from '../key-path.js';
-import { LongPoll } from './long-poll.js';
-import { parseWatch } from './watch-request.js';
-import { WatchStream } from './watch-stream.js';
+import { parseQueryLists, type SplitTarget } from '../key-path.js';
+import { pollResponse, WatchStream } from './watch-stream.js';
+import { ChangePoll } from '../../service/watch/change-poll.js';
+import { Buffer } from 'node:buffer';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { parseWaitMs } from '../request-fields.js';
 
 const tickMs = 1_000;
 const keepaliveTicks = 10;
@@ -26,28 +28,20 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
 
   constructor(private readonly services: { service: KvService; metrics: Pick<ApiMetrics, 'count'> }) {}
 
-  bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This request must not have a body.');
-  }
-
   accept(head: RequestHead, { query }: SplitTarget): WatchCommand {
     return parseWatch(query, head.lastEventId);
   }
 
-  perform(
-    method: string,
-    command: WatchCommand,
-    _body: Uint8Array,
-    send: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: WatchCommand, caller: Caller, send: Respond): void {
     const { service, metrics } = this.services;
     const respond = (response: HttpResponse) => {
-      metrics.count(method, response.status);
+      metrics.count(caller.method, response.status);
       send(response);
     };
     if (command.waitMs !== null) {
-      const poll = new LongPoll({ ...service.watchScope(caller, command), respond }, command.waitMs);
+      const poll = new ChangePoll(service.watchScope(caller, command), command.waitMs, (result) =>
+        respond(pollResponse(result, command.hasValues)),
+      );
       caller.onRevoked(() => poll.end());
       return poll.start();
     }
@@ -80,4 +74,55 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
       if (age % keepaliveTicks === 0) stream.sendKeepalive();
     }
   }
+}
+
+const parameters = ['key', 'prefix', 'values', 'initial', 'since', 'wait'];
+/** Maximum keys and prefixes per stream. Multiplexing matters because browsers open only six connections. */
+const watchedMax = 64;
+
+/**
+ * @param lastEventId - Takes precedence over `since`, because an `EventSource` reconnects with its original URL.
+ * @throws KvorumError if the query is malformed.
+ */
+function parseWatch(query: string, lastEventId: string | null): WatchCommand {
+  const given = parseQueryLists(query, parameters);
+  const watched = [
+    ...(given.get('key') ?? []).map((text) => parseTarget(text, false)),
+    ...(given.get('prefix') ?? []).map((text) => parseTarget(text, true)),
+  ];
+  if (watched.length === 0)
+    throw invalidWatchError('specify key or prefix; use an empty prefix to watch all keys');
+  if (watched.length > watchedMax) throw invalidWatchError(`specify at most ${watchedMax} keys and prefixes`);
+  const hasLastId = lastEventId !== null && lastEventId !== '';
+  const since = hasLastId ? lastEventId : singleValue(given, 'since');
+  return {
+    type: 'watch',
+    watched,
+    hasValues: parseFlag(given, 'values'),
+    isInitial: parseFlag(given, 'initial'),
+    since,
+    waitMs: given.has('wait') ? parseWaitMs(singleValue(given, 'wait')) : null,
+  };
+}
+
+function parseTarget(text: string, isPrefix: boolean): WatchCommand['watched'][number] {
+  const bytes = Buffer.from(text);
+  const isMalformed =
+    bytes.length > keyBytesUpperBound || bytes.includes(0) || (bytes.length === 0 && !isPrefix);
+  if (isMalformed)
+    throw invalidWatchError(`a key must be 1 to ${keyBytesUpperBound} bytes long, without zero bytes`);
+  return { text: toKeyString(bytes), isPrefix, bytes };
+}
+
+function singleValue(given: ReadonlyMap<string, readonly string[]>, name: string): string {
+  const [value = '', ...others] = given.get(name) ?? [];
+  if (others.length > 0) throw invalidWatchError(`${name} is given more than once`);
+  return value;
+}
+
+function parseFlag(given: ReadonlyMap<string, readonly string[]>, name: string): boolean {
+  const text = singleValue(given, name);
+  if (text !== '' && text !== 'true' && text !== 'false')
+    throw invalidWatchError(`${name} must be true or false`);
+  return text === 'true';
 }

@@ -4,17 +4,27 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
-import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
+import {
+  problemResponse,
+  type HttpResponse,
+  type ResponseBodySink,
+  type ResponseBodySource,
+} from '../../../platform/http/response.js';
 import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream.js';
 import { continuesTransaction, type Change } from '../../cluster/watch/change.js';
 import { jsonRow } from './range-response.js';
-import { changeEvent, formatServerSentEvent, watchFailureResponse } from './event-format.js';
+import type { Respond } from '../endpoint.js';
+import { formatVersion } from '../../service/versions.js';
+import { valueFields } from '../../../platform/value-fields.js';
+import type { PollResult } from '../../service/watch/change-poll.js';
+import { jsonResponse } from './transaction-response.js';
+import { contentTypeField, decodeKey } from '../../service/json-fields.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
   /** Creates the watch whose events go to `sink`. */
   watch: (sink: ChangeSink) => ChangeStream;
-  respond: (response: HttpResponse) => void;
+  respond: Respond;
   /** Called once. */
   closed: (stream: WatchStream) => void;
 }
@@ -143,4 +153,51 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
 /** An event that has only an ID updates `Last-Event-ID` and is not dispatched to the application. */
 function idLine(cursor: string): Buffer {
   return Buffer.from(`id: ${cursor}\n\n`);
+}
+
+function changeRow(change: Change, hasValue: boolean): object {
+  const { key, kind, version, contentType, value } = change;
+  const row = { key: decodeKey(key), version: formatVersion(version) };
+  if (kind === 'delete') return change.isExpired ? { ...row, expired: true } : row;
+  if (!hasValue) return row;
+  const { version: last, ...first } = row;
+  return { ...first, ...valueFields(value), ...contentTypeField(contentType), version: last };
+}
+
+/** Returns the error response of a stream that has not begun, or of a long poll. */
+function watchFailureResponse(reason: 'historyGone' | 'unavailable'): HttpResponse {
+  return reason === 'unavailable'
+    ? problemResponse(
+        'unavailable',
+        'This worker cannot reach a quorum for the watched keys. Try another worker.',
+      )
+    : problemResponse(
+        'history-compacted',
+        'The history since the cursor was compacted. Start a new watch and read the keys again.',
+      );
+}
+
+/** Formats a server-sent event. `id` is the cursor from which the client can resume. */
+function formatServerSentEvent(name: string, data: object, id = ''): string {
+  return `event: ${name}\n${id === '' ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
+}
+
+/**
+ * Returns the serialized event for a change, cached across watchers. `isPart` indicates that more changes of
+ * the same transaction follow.
+ */
+function changeEvent(change: Change, hasValue: boolean, isPart: boolean): Buffer {
+  return change.serialize(`${hasValue}${isPart}`, () =>
+    formatServerSentEvent(change.kind, { ...changeRow(change, hasValue), ...(isPart ? { more: true } : {}) }),
+  );
+}
+
+/** Formats the result of a long poll. */
+export function pollResponse(result: PollResult, hasValues: boolean): HttpResponse {
+  if (result.type !== 'changes') return watchFailureResponse(result.type);
+  const changes = result.changes.map((change) => ({
+    ...changeRow(change, hasValues),
+    ...(change.kind === 'delete' ? { deleted: true } : {}),
+  }));
+  return jsonResponse(200, { changes, cursor: result.cursor }, ['Cache-Control', 'no-store']);
 }

@@ -4,6 +4,8 @@
  */
 import { KvorumError } from '../../../core/errors.js';
 import { allocateCopy } from '../../../core/protocol/wire/byte-arena.js';
+import { bodyTooLargeError, type Endpoint } from '../endpoint.js';
+import type { RequestHead } from './request-head.js';
 
 /** Memory budget against which buffer growth is charged. */
 export interface BodyBudget {
@@ -50,7 +52,7 @@ class GrowableBuffer {
 }
 
 /** Returns a copy of the body if `unread` already contains all of it, and null otherwise. */
-export function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Array | null {
+function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Array | null {
   return unread.length < contentLength ? null : allocateCopy(unread.subarray(0, contentLength));
 }
 
@@ -167,4 +169,59 @@ export class ChunkedBody implements Body {
 
 function malformed(reason: string): KvorumError {
   return new KvorumError('malformed-request', `The chunked body is malformed: ${reason}.`);
+}
+
+/** Memory budget for the request bodies of all connections. */
+export interface BodyMemoryBudget {
+  /** Reserves memory. Throws `overloaded` if the budget is exhausted. */
+  reserve(bytes: number): void;
+  release(bytes: number): void;
+}
+
+/**
+ * Receives the request bodies of one connection in sequence, within a memory budget shared by all
+ * connections.
+ */
+export class BodyReader {
+  private body: Body | null = null;
+  private reserved = 0;
+
+  constructor(private readonly bodyMemory: BodyMemoryBudget) {}
+
+  /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
+  takeIfBuffered({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
+    return expect !== null || contentLength === null ? null : takeBufferedBody(contentLength, unread);
+  }
+
+  begin(head: RequestHead, endpoint: Endpoint): void {
+    const budget = { take: (bytes: number) => this.reserve(bytes) };
+    this.body = head.isChunked
+      ? new ChunkedBody(endpoint.bodyBytesMax, budget, () => bodyTooLargeError(endpoint))
+      : new SizedBody(head.contentLength ?? 0, budget);
+  }
+
+  /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
+  push(bytes: Buffer): number {
+    return this.body?.push(bytes) ?? 0;
+  }
+
+  /** Returns the body, or null if it is incomplete. Its memory stays reserved until `release`. */
+  take(): Uint8Array | null {
+    if (this.body?.isComplete !== true) return null;
+    const value = this.body.value();
+    this.body = null;
+    return value;
+  }
+
+  release(): void {
+    this.body = null;
+    if (this.reserved === 0) return;
+    this.bodyMemory.release(this.reserved);
+    this.reserved = 0;
+  }
+
+  private reserve(bytes: number): void {
+    this.bodyMemory.reserve(bytes);
+    this.reserved += bytes;
+  }
 }

@@ -6,12 +6,11 @@ import type { RequestErrorBoundary } from '../../../platform/http/request-error-
 import type { KvService } from '../../service/kv-service.js';
 import type { ServedRoutes } from '../data-routes.js';
 import type { FailedRequest } from '../request-id.js';
-import type { BodyMemoryBudget } from './body-reader.js';
+import type { BodyMemoryBudget } from './body.js';
 import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
-import type { ResponseWriter } from './response-writer.js';
-import type { StreamLimiter } from './stream-limiter.js';
-import type { ResponseBacklog } from './response-backlog.js';
+import type { ResponseBacklog, ResponseWriter } from './response-writer.js';
+import type { StreamLimiter } from './response-stream.js';
 
 export interface ConnectionContext<Connection> {
   routes: ServedRoutes;

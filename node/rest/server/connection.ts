@@ -24,7 +24,7 @@ import {
   type HttpResponse,
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
-import { BodyReader } from './body-reader.js';
+import { BodyReader } from './body.js';
 import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { CurrentRequest } from './current-request.js';

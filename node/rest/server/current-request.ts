@@ -22,6 +22,7 @@ import type { SplitTarget } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ConnectionContext } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
+import type { Respond } from '../endpoint.js';
 
 type Context = Pick<
   ConnectionContext<never>,
@@ -134,7 +135,7 @@ export class CurrentRequest implements AuthContext, Caller {
     }
   }
 
-  perform(route: ServedRoute, body: Uint8Array, respond: (response: HttpResponse) => void): void {
+  perform(route: ServedRoute, body: Uint8Array, respond: Respond): void {
     let { apiRequest } = this;
     if (apiRequest === null) throw new Error('no request was accepted');
     if (this.verification !== null) {
@@ -157,7 +158,7 @@ export class CurrentRequest implements AuthContext, Caller {
     this.apiRequest = apiRequest;
     this.isExecuted = endpoint.executesCommands === true;
     try {
-      endpoint.perform(this.method, apiRequest, body, respond, this);
+      endpoint.perform(apiRequest, this, respond, body);
     } catch (error) {
       if (error instanceof KvorumError) respond(this.rejectionResponse(error));
       else this.abort(error);
@@ -169,7 +170,7 @@ export class CurrentRequest implements AuthContext, Caller {
     route: ServedRoute,
     apiRequest: ApiRequest,
     body: Uint8Array,
-    respond: (response: HttpResponse) => void,
+    respond: Respond,
   ): void {
     try {
       this.verification = this.authorize(apiRequest);

@@ -5,7 +5,6 @@
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
-import type { StreamLimiter } from './stream-limiter.js';
 
 const lastChunk = '0\r\n\r\n';
 const lineEnd = Buffer.from('\r\n');
@@ -98,5 +97,35 @@ export class ResponseStream implements ResponseBodySink {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.source.stopped();
+  }
+}
+
+/**
+ * Counts watch and response streams. They have a separate limit and are never evicted for other connections.
+ */
+export class StreamLimiter {
+  private readonly open = new Set<object>();
+
+  constructor(
+    private readonly streamsMax: number,
+    private readonly changed: (count: number) => void,
+  ) {}
+
+  get count(): number {
+    return this.open.size;
+  }
+
+  get isFull(): boolean {
+    return this.open.size >= this.streamsMax;
+  }
+
+  add(stream: object): void {
+    this.open.add(stream);
+    this.changed(this.count);
+  }
+
+  /** Unregisters a stream. Idempotent. */
+  remove(stream: object): void {
+    if (this.open.delete(stream)) this.changed(this.count);
   }
 }

@@ -1,8 +1,9 @@
-/** Serializes HTTP responses. Small responses become a single buffer, so that they need one system call. */
+/** Serializes HTTP responses, and limits those that are buffered. Small responses need one system call. */
 import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
-import type { HttpResponse } from '../../../platform/http/response.js';
+import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import type { Socket } from 'node:net';
 
 /**
  * Maximum body size that is copied into one buffer with the headers. Above it, a vectored write is cheaper.
@@ -65,5 +66,47 @@ export class ResponseWriter {
       this.dateAt = now;
     }
     return this.date;
+  }
+}
+
+/** Responses up to this size are always sent, because the connection limit bounds their total. */
+const smallBytes = 16 * 1024;
+const droppedResponse =
+  'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
+  'Retry with the same Idempotency-Key.';
+
+/** Limits the total size of buffered responses that slow clients have not read yet. */
+export class ResponseBacklog {
+  private bytes = 0;
+
+  constructor(private readonly bytesMax: number) {}
+
+  /**
+   * Returns the response, or an error if the response buffers are full.
+   *
+   * @param request - The request that was performed. Claims, transactions and batches can both write and
+   * have a large response, so their error must not state that nothing was applied.
+   */
+  admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
+    const bodyBytes = response.body.length;
+    if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return response;
+    if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
+    return problemResponse(
+      'overloaded',
+      'The response buffers are full because too many clients read slowly.',
+    );
+  }
+
+  /** Charges a socket's buffered bytes to the limit until they are flushed or the socket closes. */
+  hold(socket: Socket): void {
+    const held = socket.writableLength;
+    if (held === 0) return;
+    this.bytes += held;
+    const events = ['drain', 'finish', 'close'] as const;
+    const release = () => {
+      this.bytes -= held;
+      for (const event of events) socket.off(event, release);
+    };
+    for (const event of events) socket.on(event, release);
   }
 }

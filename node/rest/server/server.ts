@@ -17,14 +17,13 @@ import type { ServedRoutes } from '../data-routes.js';
 import { errorResponse } from '../../../platform/http/response.js';
 import type { FailedRequest } from '../request-id.js';
 import type { HttpLimits } from './limits.js';
-import type { BodyMemoryBudget } from './body-reader.js';
+import type { BodyMemoryBudget } from './body.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext } from './connection-context.js';
 import type { ClientTls } from './client-tls.js';
 import { HandshakeQueue } from './pending-handshakes.js';
-import { ResponseWriter } from './response-writer.js';
-import { StreamLimiter } from './stream-limiter.js';
-import { ResponseBacklog } from './response-backlog.js';
+import { ResponseBacklog, ResponseWriter } from './response-writer.js';
+import { StreamLimiter } from './response-stream.js';
 
 export interface HttpServerOptions {
   routes: ServedRoutes;

@@ -14,6 +14,7 @@ import { DeferredRows } from './deferred-rows.js';
 import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
 import { RowWriter, type RowWriterOptions } from './row-writer.js';
+import { decodeKey } from '../json-fields.js';
 
 export interface ImportSettings extends Pick<RowWriterOptions, 'onConflict' | 'isDryRun'> {
   /** Accepts a file without a trailer. */
@@ -171,7 +172,7 @@ export class ImportFile {
     if (end !== true || typeof rows !== 'number')
       throw this.invalidLine('a trailer needs "end":true and "rows"');
     if (rows !== this.rows)
-      throw this.invalidLine(`the file has ${this.rows} rows, but its trailer declares ${rows}`);
+      throw this.invalidLine(`the file has ${this.rows} rows, but its trailer says ${rows}`);
     this.isComplete = true;
   }
 
@@ -267,7 +268,7 @@ export class ImportFile {
     // An owner with an expiry time can legitimately be gone.
     const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
     if (missing !== undefined && onConflict === null && !reportsMissingOwners) {
-      const key = quoted(Buffer.from(missing.write.key).toString());
+      const key = quoted(decodeKey(missing.write.key));
       const problem = `the owner of ${key} does not exist, or is itself a dependent key, or the key has dependents`;
       throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);
     }

@@ -2,15 +2,30 @@
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
-import type { Limits } from '../../../core/limits.js';
+import { defaultLimits, type Limits } from '../../../core/limits.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { KeyOrderedRun, readWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
 import { recordNoOpWrite } from '../no-op-write.js';
-import { toStoreOperation, toWriteResult, type WriteResult } from '../store-operations.js';
-import type { Write } from '../write.js';
-import { compareWithCurrentValue } from './compare-row.js';
+import {
+  decodeTransactionOutcome,
+  defaultOperationFields,
+  toStoreOperation,
+  toWriteResult,
+  transactionOperation,
+  type WriteResult,
+} from '../store-operations.js';
+import { ifAbsent, unconditional, type Put, type Write } from '../write.js';
 import { ownerOfRow, type ImportRow } from './import-row.js';
+import {
+  expiryRecordKey,
+  expiringKeyBytesMax,
+  parseExpiryRecord,
+  type ExpiryRecord,
+} from '../../../core/protocol/model/expiry.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
+import { matchesVersionList } from '../versions.js';
+import { decodeKey } from '../json-fields.js';
 
 /**
  * - `written`: stored without a comparison.
@@ -62,7 +77,7 @@ const retryPauseMs = 250;
 const samplesMax = 10;
 /**
  * Dependent keys share a partition, and the primary loads the owner for each. This limit keeps one event loop
- * iteration short enough for the primary to answer its heartbeats.
+ * iteration short enough for the primary to respond to heartbeats.
  */
 const concurrentDependentsMax = 32;
 
@@ -190,8 +205,7 @@ export class RowWriter {
   private count({ write }: ImportRow, outcome: RowOutcome): void {
     this.counts[outcome] += 1;
     if (outcome !== 'created' && outcome !== 'replaced' && outcome !== 'skipped') return;
-    if (this.samples[outcome].length < samplesMax)
-      this.samples[outcome].push(Buffer.from(write.key).toString());
+    if (this.samples[outcome].length < samplesMax) this.samples[outcome].push(decodeKey(write.key));
   }
 }
 
@@ -220,4 +234,49 @@ function runAll<Item extends { write: Write }>(
 function fail(attempt: Attempt, pending: PendingRow, reason: string): void {
   attempt.failed.push(pending);
   attempt.reason ||= reason;
+}
+
+type Comparison =
+  /** `write` is conditional on the version that was compared. */
+  | { outcome: 'created' | 'replaced' | 'unchanged' | 'skipped'; write: Put | null }
+  /** The key could not be read. */
+  | { detail: string };
+
+/** Compares the value and the content type, and with `overwrite` also the kind of expiry. */
+function compareWithCurrentValue(
+  store: Pick<KvBackend, 'read' | 'write'>,
+  put: Put,
+  onConflict: 'skip' | 'overwrite',
+  done: (comparison: Comparison) => void,
+): void {
+  const { key } = put;
+  const guarded = (condition: Put['condition']): Put => {
+    return { ...put, condition: isRuleEnabled('key-restore-is-conditional') ? condition : unconditional };
+  };
+  store.read({ key, consistency: 'linearizable', minVersion: null, headOnly: false }, (found) => {
+    if (found.type === 'notApplied') return done(found);
+    if (found.type === 'missing') return done({ outcome: 'created', write: guarded(ifAbsent) });
+    const { version, contentType, value } = found.row;
+    const isEqual = contentType === put.contentType && Buffer.compare(value, put.value) === 0;
+    if (onConflict === 'skip') return done({ outcome: isEqual ? 'unchanged' : 'skipped', write: null });
+    const versions = [{ ...version }];
+    const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
+    if (!isEqual) return done(replaced);
+    if (key.length > expiringKeyBytesMax) return done({ outcome: 'unchanged', write: null });
+    const operations = [{ ...defaultOperationFields, type: 'left', key } as const];
+    const transaction = { conditions: [], operations, reads: [expiryRecordKey(key)] };
+    store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
+      const [record] = decodeTransactionOutcome(outcome)?.rows ?? [];
+      if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
+      const deadline = record.version === null ? null : parseExpiryRecord(record.value);
+      const current = matchesVersionList({ versions }, deadline?.version ?? null) ? deadline : null;
+      done(hasSameExpiry(put, current) ? { outcome: 'unchanged', write: null } : replaced);
+    });
+  });
+}
+
+/** Any two TTLs count as equal: their times never match exactly, and a renewal must not be reverted. */
+function hasSameExpiry({ expiry }: Put, deadline: ExpiryRecord | null): boolean {
+  if (expiry === null || deadline === null) return expiry === null && deadline === null;
+  return deadline.owner === (expiry.type === 'owner' ? toKeyString(expiry.owner) : undefined);
 }

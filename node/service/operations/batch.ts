@@ -8,6 +8,7 @@ import { deleteKey, type DeleteCommand } from './delete.js';
 import { get, type GetCommand, type GetResult } from './get.js';
 import { put, type PutCommand, type PutResult } from './put.js';
 import { renew, type RenewCommand } from './renew.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 export const batchItemsMax = 1_000;
 /** Limits the request body, and the total size of the returned values. */
@@ -84,12 +85,7 @@ function itemRunner(items: readonly BatchItem[], caller: Caller, context: Operat
     const run = (next: typeof done) => context.run(operationFor(item), item, caller, next);
     if (item.type === 'get' || item.idempotencyKey === '') return run(done);
     const name = toKeyString(item.key);
-    if (failed.has(name))
-      return done({
-        type: 'notApplied',
-        reason: 'unavailable',
-        detail: 'an earlier write of this key failed',
-      });
+    if (failed.has(name)) return done(notApplied('unavailable', 'an earlier write of this key failed'));
     if (lastWrites.get(name) === item) return run(done);
     run((attempt) =>
       recordNoOpWrite(store, item, attempt, (result) => {

@@ -5,9 +5,10 @@ import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/mode
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
 import type { WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { checkQueue } from '../queue-fields.js';
+import { checkQueue } from '../write.js';
 import {
   defaultOperationFields,
+  idempotencyConflict,
   runTransaction,
   unexpectedResult,
   type AppliedWrite,
@@ -89,12 +90,7 @@ function attemptClaim(
       const [job] = result.rows;
       if (job === undefined) return done(unexpectedResult);
       // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-      if (!toKeyString(job.key).startsWith(toKeyString(queue)))
-        return done({
-          type: 'notApplied',
-          reason: 'idempotencyConflict',
-          detail: 'the idempotency key was used before',
-        });
+      if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflict);
       const claimed = { ...result, job, attempt: result.numbers[0] };
       if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
       // Without an idempotency key, a disconnected client cannot recover the job by retrying.

@@ -3,7 +3,7 @@ import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { Operation } from '../operation.js';
-import { checkQueue } from '../queue-fields.js';
+import { checkQueue } from '../write.js';
 import {
   defaultOperationFields,
   runTransaction,

@@ -1,5 +1,4 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
-import { Buffer } from 'node:buffer';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { positionAfterKey } from '../../../core/protocol/model/key-range.js';
 import type { NotApplied } from '../../../core/protocol/model/operation.js';
@@ -17,6 +16,7 @@ import {
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../versions.js';
+import { decodeKey } from '../json-fields.js';
 
 export interface ExportCommand {
   type: 'export';
@@ -122,17 +122,13 @@ function formatRow(
   // Remaining times are rounded down to milliseconds.
   const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
   return {
-    key: textOf(key),
+    key: decodeKey(key),
     ...valueFields(value),
     contentType: contentType === '' ? undefined : contentType,
     version: version === null ? undefined : formatVersion(version),
-    owner: owner === undefined ? undefined : textOf(owner),
+    owner: owner === undefined ? undefined : decodeKey(owner),
     ttl: isExpiring && owner === undefined ? Math.max(1, remainingMs) / 1_000 : undefined,
     expiresAt: isExpiring ? timeAfter(remainingMs) : undefined,
     notBefore: delayMs === undefined ? undefined : timeAfter(delayMs),
   };
-}
-
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('utf8');
 }

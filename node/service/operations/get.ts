@@ -14,7 +14,8 @@ import {
   transactionOperation,
 } from '../store-operations.js';
 import { matchesVersionList, type VersionList } from '../versions.js';
-import { validationError } from '../write.js';
+import { malformedQuery } from '../write.js';
+import { notApplied } from '../../../core/replication/primary/admission.js';
 
 export interface ReadConditions {
   /** The read fails unless the key has one of these versions. */
@@ -63,13 +64,9 @@ export const get: Operation<GetCommand, GetResult> = {
 
   validate({ consistency, minVersion, includeTtl, waitMs }, where) {
     if (waitMs > 0 && consistency === 'eventual')
-      throw validationError('malformed-query', where, 'wait cannot be combined with consistency=eventual');
+      throw malformedQuery('wait cannot be combined with consistency=eventual', where);
     if (includeTtl && (waitMs > 0 || minVersion !== null || consistency === 'eventual'))
-      throw validationError(
-        'malformed-query',
-        where,
-        'includeTtl cannot be combined with consistency, minVersion or wait',
-      );
+      throw malformedQuery('includeTtl cannot be combined with consistency, minVersion or wait', where);
   },
 
   permissions: ({ key }) => [{ verb: 'read', keys: key }],
@@ -132,8 +129,7 @@ function readWithExpiry(
 function stateOf(outcome: WriteOutcome): (ReadMetadata & KeyState) | NotApplied {
   if (outcome.type === 'notApplied') return outcome;
   const { rows: [row] = [], numbers: [remainingMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
-  if (row === undefined)
-    return { type: 'notApplied', reason: 'unavailable', detail: 'the primary did not respond' };
+  if (row === undefined) return notApplied('unavailable', 'the primary did not respond');
   const { version, contentType, value } = row;
   if (version === null) return { type: 'missing', staleMs: null };
   const expiry = remainingMs < 0 ? {} : { expiresInMs: remainingMs };

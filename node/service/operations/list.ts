@@ -4,7 +4,7 @@ import type { NotApplied } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import { lastKeyOf, listWithExpiry, createPageReader, type ExpiringPage } from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
-import { validationError } from '../write.js';
+import { malformedQuery } from '../write.js';
 
 /** Limits the values on one page. */
 export const pageBytesMax = 8 * 1024 * 1024;
@@ -31,11 +31,7 @@ export const list: Operation<ListCommand, ListResult> = {
 
   validate({ query: { delimiter, wanted, consistency }, includeTtl }, where) {
     if (includeTtl && (delimiter.length > 0 || wanted === 'count' || consistency === 'eventual'))
-      throw validationError(
-        'malformed-query',
-        where,
-        'includeTtl cannot be combined with count, delimiter or consistency',
-      );
+      throw malformedQuery('includeTtl cannot be combined with count, delimiter or consistency', where);
   },
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],

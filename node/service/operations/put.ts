@@ -3,8 +3,9 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { KeyWait, type WaitResult } from '../key-wait.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
-import { checkPut, validationError, isIfAbsent, permissionsOfWrite, type Put } from '../write.js';
+import { checkPut, isIfAbsent, malformedQuery, permissionsOfWrite, type Put } from '../write.js';
 import { renew } from './renew.js';
+import type { WriteCallback } from '../../../core/replication/state/effect.js';
 
 export interface PutCommand extends Put {
   /** Empty if the request has none. */
@@ -23,11 +24,7 @@ export const put: Operation<PutCommand, PutResult> = {
   validate(command, where) {
     checkPut(command, where);
     if (command.waitMs !== null && (command.expiry === null || !isIfAbsent(command.condition)))
-      throw validationError(
-        'malformed-query',
-        where,
-        'wait acquires a lock, so it requires ttl and If-None-Match: *',
-      );
+      throw malformedQuery('wait acquires a lock, so it requires ttl and If-None-Match: *', where);
   },
 
   permissions: permissionsOfWrite,
@@ -36,7 +33,7 @@ export const put: Operation<PutCommand, PutResult> = {
     if (command.expiry === null) {
       // A plain log entry never has the outcome `unchanged`, so its outcome is already a result.
       const operation = toStoreOperation(command, command.idempotencyKey, context.limits);
-      context.write(caller, operation, done as Parameters<OperationContext['write']>[2]);
+      context.write(caller, operation, done as WriteCallback);
     } else if (command.waitMs === null || command.waitMs === 0) putWithExpiry(command, caller, context, done);
     else waitForLock(command, command.waitMs, caller, context, done);
   },

@@ -11,7 +11,7 @@ import {
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
-import { checkExpiringKey, validationError } from '../write.js';
+import { checkExpiringKey, malformedQuery } from '../write.js';
 
 export interface ReleaseCommand {
   type: 'release';
@@ -59,10 +59,9 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
   validate(command, where) {
     const { minAttempt, retry } = command;
     if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAttemptsLimit))
-      throw validationError(
-        'malformed-query',
-        where,
+      throw malformedQuery(
         `minAttempt requires release=backoff, and must be from 1 to ${maxAttemptsLimit}`,
+        where,
       );
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
     if (operationOf(command).type === 'defer') checkExpiringKey(command.key, where);

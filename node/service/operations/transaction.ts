@@ -12,18 +12,18 @@ import {
 } from '../../../core/protocol/model/transaction.js';
 import { hashTagOf } from '../../../core/ring/hash.js';
 import type { Operation } from '../operation.js';
-import { checkQueue } from '../queue-fields.js';
+import { checkPut, checkQueue, permissionsOfWrite, type Write } from '../write.js';
 import { malformedBody } from '../json-fields.js';
 import {
-  toTransactionConditions,
   defaultOperationFields,
+  idempotencyConflict,
   operationsOfPut,
   runTransaction,
+  toTransactionConditions,
   type AppliedWrite,
   type CommittedTransaction,
   type TransactionFailure,
 } from '../store-operations.js';
-import { checkPut, permissionsOfWrite, type Write } from '../write.js';
 import { operationsOfEnqueue, permissionsOfEnqueue, type Enqueue } from './enqueue.js';
 import {
   checkIncrement,
@@ -152,12 +152,7 @@ function outputOf({ operations, reads }: Transaction, result: CommittedTransacti
     return requested !== undefined && Buffer.compare(returned, requested) === 0;
   };
   // An unscoped idempotency record has a checksum that can be forged, so it may hold another client's rows.
-  if (!result.rows.every(isRequested))
-    return {
-      type: 'notApplied',
-      reason: 'idempotencyConflict',
-      detail: 'the idempotency key was used before',
-    };
+  if (!result.rows.every(isRequested)) return idempotencyConflict;
   const numbered = operations.filter(({ type }) => type === 'increment' || type === 'keep');
   return {
     ...result,

@@ -13,6 +13,10 @@ import {
   replicationMetrics,
   storageMetrics,
 } from './worker-metrics.js';
+import { stat, statfs } from 'node:fs/promises';
+import path from 'node:path';
+import type { StatsFs } from 'node:fs';
+import type { StorageStats } from '../../storage/storage-stats.js';
 
 export interface WorkerMetricsSource {
   id: WorkerId;
@@ -23,6 +27,8 @@ export interface WorkerMetricsSource {
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
 }
+
+type Gauge = typeof replicationMetrics.replicas;
 
 export function registerWorkerMetrics(metrics: Metrics, sources: WorkerMetricsSource): void {
   const { worker } = sources;
@@ -92,49 +98,33 @@ function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
 function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsSource): void {
   const sum = (of: (replica: Replica) => number) => () =>
     worker.inspect().reduce((total, replica) => total + of(replica), 0);
-  const max = (of: (replica: Replica, leader: Leader) => number) => () =>
-    worker.inspect().reduce((greatest, replica) => {
-      const { leader } = replica;
-      return leader?.active === true ? Math.max(greatest, of(replica, leader)) : greatest;
-    }, 0);
-  metrics.gauge(
-    replicationMetrics.uncommitted,
-    sum(({ leader }) => leader?.pending.length ?? 0),
+  const gaugeSum = (metric: Gauge, of: (replica: Replica) => number) => metrics.gauge(metric, sum(of));
+  /** Registers the maximum over the partitions that this worker leads. */
+  const gaugeMax = (metric: Gauge, of: (replica: Replica, leader: Leader) => number) =>
+    metrics.gauge(metric, () =>
+      worker.inspect().reduce((greatest, replica) => {
+        const { leader } = replica;
+        return leader?.active === true ? Math.max(greatest, of(replica, leader)) : greatest;
+      }, 0),
+    );
+  gaugeSum(replicationMetrics.uncommitted, ({ leader }) => leader?.pending.length ?? 0);
+  gaugeSum(replicationMetrics.uncommittedBytes, ({ leader }) => leader?.pendingBytes ?? 0);
+  gaugeMax(replicationMetrics.oldestUncommitted, (_, { pending }) =>
+    pending[0] === undefined ? 0 : (now() - pending[0].acceptedAt) / 1_000,
   );
-  metrics.gauge(
-    replicationMetrics.uncommittedBytes,
-    sum(({ leader }) => leader?.pendingBytes ?? 0),
-  );
-  metrics.gauge(
-    replicationMetrics.oldestUncommitted,
-    max((_, { pending }) => (pending[0] === undefined ? 0 : (now() - pending[0].acceptedAt) / 1_000)),
-  );
-  metrics.gauge(
-    replicationMetrics.lagEntries,
-    max((replica, leader) => slowestLag(replica, leader).entries),
-  );
-  metrics.gauge(
-    replicationMetrics.lagSeconds,
-    max((replica, leader) => slowestLag(replica, leader).lagMs / 1_000),
-  );
-  metrics.gauge(
-    replicationMetrics.corrupt,
-    sum(({ corrupt }) => (corrupt ? 1 : 0)),
-  );
+  gaugeMax(replicationMetrics.lagEntries, (replica, leader) => slowestLag(replica, leader).entries);
+  gaugeMax(replicationMetrics.lagSeconds, (replica, leader) => slowestLag(replica, leader).lagMs / 1_000);
+  gaugeSum(replicationMetrics.corrupt, ({ corrupt }) => (corrupt ? 1 : 0));
   const receiving = sum(({ receiver }) => ((receiver?.snapshot ?? null) === null ? 0 : 1));
   metrics.gauge(replicationMetrics.snapshotsInProgress, () => [
     [{ direction: 'sent' }, worker.snapshotsBeingSent],
     [{ direction: 'received' }, receiving()],
   ]);
-  metrics.gauge(storageMetrics.applyLagEntries, sum(applyLag));
-  metrics.gauge(
-    storageMetrics.applyLagBytes,
-    sum(({ log }) => log.tail.reduce((bytes, entry) => bytes + entry.bytes.length, 0)),
+  gaugeSum(storageMetrics.applyLagEntries, applyLag);
+  gaugeSum(storageMetrics.applyLagBytes, ({ log }) =>
+    log.tail.reduce((bytes, entry) => bytes + entry.bytes.length, 0),
   );
-  metrics.gauge(
-    storageMetrics.retained,
-    sum(({ log }) => log.bytes),
-  );
+  gaugeSum(storageMetrics.retained, ({ log }) => log.bytes);
 }
 
 function registerPartitionMetrics(metrics: Metrics, worker: Worker): void {
@@ -183,4 +173,65 @@ function registerPeerMetrics(metrics: Metrics, { id, worker, peers }: WorkerMetr
 
 function applyLag({ log }: Replica): number {
   return Math.max(0, Math.min(log.commitSeq, log.lastSeq) - log.appliedSeq);
+}
+
+interface StorageMetricsSource {
+  stats: StorageStats;
+  paths: { log: string; table: string };
+  log: { readonly queuedBytes: number; readonly inlineCommits: number };
+  table: { readonly emptyBytes: number };
+}
+
+/**
+ * Registers the metrics of the local store: the stats of its storage threads, and file system usage, which is
+ * read at scrape time.
+ */
+export function registerStorageMetrics(
+  metrics: Metrics,
+  { stats, paths, log, table }: StorageMetricsSource,
+): void {
+  metrics.histogram(storageMetrics.batch, () => stats.commitEntries);
+  metrics.histogram(storageMetrics.fsync, () => stats.commitSeconds);
+  metrics.histogram(storageMetrics.apply, () => stats.applySeconds);
+  metrics.total(storageMetrics.inlineCommits, () => log.inlineCommits);
+  metrics.gauge(storageMetrics.queue, () => log.queuedBytes);
+  metrics.total(storageMetrics.locked, () => stats.get('locked'));
+  metrics.total(storageMetrics.scrubRows, () => stats.get('scrubRows'));
+  metrics.total(storageMetrics.scrubRounds, () => stats.get('scrubRounds'));
+  metrics.gauge(storageMetrics.scrubLast, () => stats.get('scrubLastWallMs') / 1_000);
+  metrics.total(storageMetrics.scrubCorruption, () => stats.get('scrubCorruption'));
+  const files = {
+    log: paths.log,
+    log_wal: `${paths.log}-wal`,
+    table: paths.table,
+    table_wal: `${paths.table}-wal`,
+  };
+  metrics.gauge(storageMetrics.files, async () =>
+    Promise.all(Object.entries(files).map(async ([file, name]) => [{ file }, await sizeOf(name)] as const)),
+  );
+  const directory = path.dirname(paths.log);
+  metrics.gauge(
+    storageMetrics.diskFree,
+    async () => (await diskBytes(directory, ({ bavail }) => bavail)) + table.emptyBytes,
+  );
+  metrics.gauge(storageMetrics.diskSize, () => diskBytes(directory, ({ blocks }) => blocks));
+}
+
+async function diskBytes(directory: string, blocksOf: (found: StatsFs) => number): Promise<number> {
+  try {
+    const found = await statfs(directory);
+    return blocksOf(found) * found.bsize;
+  } catch {
+    // Report the value as unknown rather than fail the whole scrape.
+    return NaN;
+  }
+}
+
+/** Returns the size of a file, or 0 if it cannot be read. A WAL file does not always exist. */
+async function sizeOf(file: string): Promise<number> {
+  try {
+    return (await stat(file)).size;
+  } catch {
+    return 0;
+  }
 }

@@ -15,7 +15,7 @@ export const failureReasons = [
   'disk_full',
   'outcome_unknown',
 ] as const;
-export const writePhases = ['queue', 'local_fsync', 'first_follower', 'reply'] as const;
+const writePhases = ['queue', 'local_fsync', 'first_follower', 'reply'] as const;
 const directions = ['sent', 'received'] as const;
 
 /** Metrics of client requests and connections. */
@@ -199,16 +199,12 @@ export const replicationMetrics = {
   snapshotBytes: counter(
     'kvorum_snapshot_transfer_bytes_total',
     'Bytes of partition snapshots transferred, excluding framing.',
-    {
-      direction: directions,
-    },
+    { direction: directions },
   ),
   snapshotsInProgress: gauge(
     'kvorum_snapshot_transfers_in_progress',
     'Partition snapshots that are being transferred.',
-    {
-      direction: directions,
-    },
+    { direction: directions },
   ),
   snapshots: counter(
     'kvorum_snapshot_transfers_total',

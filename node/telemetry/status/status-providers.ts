@@ -1,19 +1,21 @@
 /** Implements the status endpoints and health probes of a running worker. All state is read on demand. */
 import { readActivity, type ActivitySource } from './activity.js';
-import type { PendingReconfigurations } from './pending-reconfigurations.js';
 import type { RejectedConfiguration } from './rejected-configuration.js';
 import {
-  explainKey,
   buildStatusResponse,
-  type StatusProviders,
+  explainKey,
+  localViewHeader,
+  type KeyExplanation,
   type LocalWorkerState,
+  type StatusProviders,
 } from './status-view.js';
-import { fetchExplanationFromPrimary } from './explain-from-primary.js';
-import type { WorkerId } from '../../../core/ring/ring-record.js';
+import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { Worker } from '../../replica/worker.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import type { Probes } from '../../../platform/http/probe-routes.js';
+import { fetchFromProcess } from '../../../platform/http/internal-client.js';
+import { decodeKey } from '../../service/json-fields.js';
 
 export interface StatusSources {
   id: WorkerId;
@@ -113,4 +115,55 @@ export function createWorkerProbes(sources: StatusSources): Probes {
         : null;
     },
   };
+}
+
+const timeoutMs = 500;
+const bytesMax = 1024 * 1024;
+
+/**
+ * Returns the primary's explanation of a key, or null if it does not respond or reports another worker as
+ * primary.
+ */
+async function fetchExplanationFromPrimary(
+  own: KeyExplanation,
+  key: Uint8Array,
+  /** The cluster keys that secure communication between processes. */
+  keys: ClusterKeys,
+): Promise<KeyExplanation | null> {
+  const url = own.voters.find(({ id }) => id === own.primary)?.url ?? null;
+  if (url === null) return null;
+  const query = new URLSearchParams({ key: decodeKey(key) });
+  try {
+    const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
+    const seen = (await fetchFromProcess(keys, {
+      ...request,
+      timeoutMs,
+      maxBytes: bytesMax,
+    })) as KeyExplanation;
+    return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Tracks how long each pending reconfiguration has lasted, according to the rings that this worker has
+ * received. A partition is unavailable between two configurations: its old primary is fenced, and the new one
+ * is waiting for the ring.
+ */
+export class PendingReconfigurations {
+  /** Pending reconfigurations by partition. `epoch` is that of the configuration being replaced. */
+  private readonly open = new Map<number, { epoch: number; since: number }>();
+
+  ringChanged({ partitions }: RingRecord, now: number): void {
+    partitions.forEach(({ epoch, attempt }, partition) => {
+      if (attempt <= epoch) this.open.delete(partition);
+      else if (this.open.get(partition)?.epoch !== epoch) this.open.set(partition, { epoch, since: now });
+    });
+  }
+
+  /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
+  ageMs(partition: number, now: number): number {
+    return now - (this.open.get(partition)?.since ?? now);
+  }
 }

@@ -14,6 +14,7 @@ import { safeReplicationFactor } from '../../../core/ring/replication-factor.js'
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { Activity } from './activity.js';
 import type { ConfigurationRejection } from './rejected-configuration.js';
+import { decodeKey } from '../../service/json-fields.js';
 
 export interface StatusProviders {
   ring(): RingRecord | null;
@@ -185,7 +186,7 @@ export function explainKey(
   if (record === undefined) return null;
   const quorum = commitQuorum(record.voters.length);
   return {
-    key: Buffer.from(key).toString('utf8'),
+    key: decodeKey(key),
     partition,
     epoch: record.epoch,
     primary: record.primary.id,

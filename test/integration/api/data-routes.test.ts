@@ -15,7 +15,7 @@ const echo: Endpoint = {
   bodyBytesMax: 10,
   bodyTooLarge: () => new KvorumError('value-too-large', 'Ten bytes at most.'),
   accept: () => ({ type: 'view' }),
-  perform: (_method, _call, body, respond) => respond({ status: 200, headers: [], body }),
+  perform: (_call, _caller, respond, body) => respond({ status: 200, headers: [], body }),
 };
 
 /** Streaming response source that the test writes to. */
@@ -42,7 +42,7 @@ class Watched implements ResponseBodySource {
 let watched: Watched;
 const watch: Endpoint = {
   ...echo,
-  perform: (_method, _call, _body, respond) =>
+  perform: (_call, _caller, respond) =>
     respond({ status: 200, headers: ['Content-Type', 'text/event-stream'], body: '', source: watched }),
 };
 

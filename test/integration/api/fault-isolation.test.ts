@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import { AssertionError } from '../../../core/assert.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { BatchEndpoint } from '../../../node/rest/routes/batch-endpoint.js';
-import { BodyReader } from '../../../node/rest/server/body-reader.js';
+import { BodyReader } from '../../../node/rest/server/body.js';
 import { KvEndpoint } from '../../../node/rest/routes/kv-endpoint.js';
 import { NdjsonLines } from '../../../node/service/import/ndjson-lines.js';
 import { Permissions } from '../../../core/access/permissions.js';

@@ -1,8 +1,7 @@
 /** The request schemas of the OpenAPI specification must accept what the server accepts, and nothing else. */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
-import { openApi30Document } from '../../../node/rest/openapi/openapi30.js';
+import { openApi30Document, openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { requestSchemas } from '../../../node/rest/openapi/request-schemas.js';
 import { RunningApi } from './running-api.js';
 

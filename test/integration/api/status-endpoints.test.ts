@@ -3,9 +3,8 @@
  * are validated against the specification.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openApi30Document } from '../../../node/rest/openapi/openapi30.js';
+import { openApi30Document, openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { dataRoutes } from '../../../node/rest/data-routes.js';
-import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { checkReply, problemIn } from './openapi-validator.js';
 import { registerGatewayMetrics } from '../../../node/rest/api-metrics.js';
 import { timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';

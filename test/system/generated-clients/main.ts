@@ -10,7 +10,7 @@ import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { openApi30Document } from '../../../node/rest/openapi/openapi30.js';
+import { openApi30Document } from '../../../node/rest/openapi/openapi.js';
 import { RunningApi } from '../../integration/api/running-api.js';
 
 interface Language {

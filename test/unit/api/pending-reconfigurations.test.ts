@@ -2,7 +2,7 @@
  * Tests how long a partition's reconfiguration is reported as pending, independently of other ring changes.
  */
 import { expect, it } from '@jest/globals';
-import { PendingReconfigurations } from '../../../node/telemetry/status/pending-reconfigurations.js';
+import { PendingReconfigurations } from '../../../node/telemetry/status/status-providers.js';
 import { ringOf } from '../../support/ring-builder.js';
 
 it('measures from the first reconfiguration attempt until a new epoch is confirmed', () => {

@@ -1,6 +1,6 @@
 /** Checks that requests to status endpoints are rate limited, so that they do not starve client requests. */
 import { expect, it } from '@jest/globals';
-import { StatusThrottle } from '../../../node/rest/status-throttle.js';
+import { StatusThrottle } from '../../../node/rest/routes/status-routes.js';
 
 it('pauses between status requests for as long as they take, and runs each once', async () => {
   let now = 0;

@@ -38,7 +38,7 @@ it('sends no keepalives to a client that is not reading, so that it times out', 
         end: () => undefined,
       } as never);
     };
-    endpoint.perform('GET', call as never, bytes(''), respond, { onRevoked: () => undefined } as never);
+    endpoint.perform(call as never, { onRevoked: () => undefined } as never, respond);
     const writtenWithin = (ms: number) => {
       written = 0;
       jest.advanceTimersByTime(ms);

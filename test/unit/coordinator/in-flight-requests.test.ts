@@ -1,8 +1,11 @@
 /** Checks that in-flight requests stay in arrival order, regardless of the order of removal. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { InFlightRequests } from '../../../node/cluster/coordinator/in-flight-requests.js';
-import { createReadRequest, type Request } from '../../../node/cluster/coordinator/request.js';
+import {
+  createReadRequest,
+  InFlightRequests,
+  type Request,
+} from '../../../node/cluster/coordinator/request.js';
 
 function requestNumber(deadline: number): Request {
   const operation = { key: new Uint8Array([1]), consistency: 'linearizable', minVersion: null } as const;

@@ -5,14 +5,15 @@
  */
 import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
 import { toKeyString } from '../../../../core/protocol/wire/entry.js';
-import { isInternalKey, dataKeyOf } from '../../../../core/protocol/model/expiry.js';
+import { dataKeyOf, isInternalKey } from '../../../../core/protocol/model/expiry.js';
 import { keyspaceEnd } from '../../../../core/protocol/model/key-range.js';
-import type { NotApplied } from '../../../../core/protocol/model/operation.js';
+import type { NotApplied, ReadOutcome } from '../../../../core/protocol/model/operation.js';
 import {
+  resumePositionAfter,
   truncateChunk,
-  type RangeResponse,
-  type RangeRequest,
   type RangeRead,
+  type RangeRequest,
+  type RangeResponse,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
 import { partitionOf } from '../../../../core/ring/hash.js';
@@ -21,7 +22,6 @@ import type { LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js';
 import { PartitionScan } from './partition-scan.js';
-import { readValues } from './read-values.js';
 
 /**
  * Initial read size per partition, relative to an even share. The margin makes one read sufficient in most
@@ -141,10 +141,7 @@ export class LocalPageReader {
     );
   }
 
-  private respond(
-    merged: PartitionRangeResult,
-    refusedValues: { partition: number; rejection: NotApplied }[],
-  ): void {
+  private respond(merged: PartitionRangeResult, refusedValues: RejectedPartition[]): void {
     const { bytesMax, limit, isReverse, start, wanted } = this.request;
     let count = 0;
     const refused = refusedValues.map(({ partition, rejection }) => ({ partition, ...fieldsOf(rejection) }));
@@ -166,4 +163,71 @@ export class LocalPageReader {
 
 function fieldsOf({ reason, detail }: NotApplied) {
   return { reason, detail };
+}
+
+/** Approximate CPU cost of one read, in microseconds. */
+const readCost = 10;
+
+interface RejectedPartition {
+  partition: number;
+  rejection: NotApplied;
+}
+
+type Done = (part: PartitionRangeResult, refused: RejectedPartition[]) => void;
+
+/**
+ * Reads the values of listed keys, up to the response size limit. A key that has since been deleted is
+ * omitted, and one that has been overwritten is returned in its new version. Either state existed at some
+ * point during the request.
+ */
+function readValues(
+  { local, budget }: { local: LocalReplicas; budget: EventLoopBudget },
+  { partitions, consistency, bytesMax, isReverse }: RangeRequest,
+  { rows, next }: PartitionRangeResult,
+  done: Done,
+): void {
+  const partitionCount = local.ring()?.partitionCount ?? 1;
+  const epochs = new Map(partitions.map(({ partition, epoch }) => [partition, epoch]));
+  const rejections = new Map<number, NotApplied>();
+  const found: { row: RangeRow; partition: number }[] = [];
+  let bytes = 0;
+  const finish = (position: Uint8Array | null) => {
+    // Omit all rows of a partition that rejected a read, because the caller retries that partition from the
+    // start.
+    const accepted = found.filter(({ partition }) => !rejections.has(partition)).map(({ row }) => row);
+    const refused = [...rejections].map(([partition, rejection]) => ({ partition, rejection }));
+    done({ rows: accepted, next: position }, refused);
+  };
+  const addOutcome = (row: RangeRow, partition: number, outcome: ReadOutcome) => {
+    if (outcome.type === 'notApplied') rejections.set(partition, outcome);
+    if (outcome.type !== 'found') return;
+    const { version, contentType, value } = outcome.row;
+    found.push({ row: { key: row.key, version, contentType, value }, partition });
+    bytes += value.length;
+  };
+  const readFrom = (first: number): void => {
+    for (let at = first; ; at += 1) {
+      const row = rows[at];
+      if (row === undefined) return finish(next);
+      const before = rows[at - 1];
+      if (bytes >= bytesMax && before !== undefined) return finish(resumePositionAfter(before, isReverse));
+      if (budget.isSpent) return budget.wait(() => readFrom(at));
+      if (row.version === null) {
+        found.push({ row, partition: -1 });
+        continue;
+      }
+      const partition = partitionOf(dataKeyOf(row.key), partitionCount);
+      const step = { hasResult: false, isLate: false };
+      const operation = { key: row.key, consistency, minVersion: null, headOnly: false };
+      local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {
+        addOutcome(row, partition, outcome);
+        step.hasResult = true;
+        if (step.isLate) readFrom(at + 1);
+      });
+      budget.spend(readCost);
+      step.isLate = true;
+      if (!step.hasResult) return;
+    }
+  };
+  readFrom(0);
 }

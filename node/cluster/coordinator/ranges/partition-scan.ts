@@ -5,12 +5,13 @@ import type { NotApplied } from '../../../../core/protocol/model/operation.js';
 import {
   resumePositionAfter,
   type RangeOutcome,
-  type RangeRequest,
-  type RangeRead,
-  type RangeRow,
   type RangeProjection,
+  type RangeRead,
+  type RangeRequest,
+  type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
-import { groupByDelimiter } from './delimiter-grouping.js';
+import { Buffer } from 'node:buffer';
+import type { DelimiterGrouping } from '../../../../core/protocol/model/range-query.js';
 
 /** Number of keys that one step of a count scans. */
 const countBatchSize = 20_000;
@@ -81,4 +82,18 @@ export class PartitionScan {
     if (b === null) return null;
     return toKeyString(a) > toKeyString(b) === this.request.isReverse ? b : a;
   }
+}
+
+const noValue = new Uint8Array(0);
+
+/**
+ * Returns the row that represents a key in a hierarchical listing: the key's own row, or one for its common
+ * prefix.
+ */
+function groupByDelimiter(row: RangeRow, { prefix, delimiter }: DelimiterGrouping): RangeRow {
+  if (delimiter.length === 0) return row;
+  const key = Buffer.from(row.key.buffer, row.key.byteOffset, row.key.length);
+  const at = key.indexOf(delimiter, prefix.length);
+  if (at < 0) return row;
+  return { key: row.key.subarray(0, at + delimiter.length), version: null, contentType: '', value: noValue };
 }

@@ -3,27 +3,30 @@
  * first rows across its partitions. Partitions that fail or move are retried. When all partitions have
  * responded, the results are merged.
  */
-import { decode, encode, WireError } from '../../../../core/protocol/wire/wire.js';
+import { decode, encode } from '../../../../core/protocol/wire/wire.js';
 import { remainingRange } from '../../../../core/protocol/model/key-range.js';
 import type { NotAppliedReason } from '../../../../core/protocol/model/operation.js';
 import {
-  truncateChunk,
-  rangeResponseCodec,
   rangeRequestCodec,
-  type RangeResponse,
+  rangeResponseCodec,
+  truncateChunk,
   type RangeRequest,
+  type RangeResponse,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
 import { hasHashTag, partitionOf } from '../../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
-import { rpcFailureMessages, type PeerRpc, type RpcFailure } from '../peer-rpc.js';
+import { decodeRpcResponse, rpcFailureMessages, type PeerRpc, type RpcFailure } from '../peer-rpc.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeRangeResults } from './merge-results.js';
 import { LocalPageReader } from './local-page.js';
 import type { RangeQuery, RangeResult } from '../../../../core/protocol/model/range-query.js';
 import { thresholds } from '../../../../core/thresholds.js';
+import { nextBackoffMs } from '../retry-queue.js';
+import type { Limits } from '../../../../core/limits.js';
+import { notApplied } from '../../../../core/replication/primary/admission.js';
 
 export interface RangeScanOptions {
   id: WorkerId;
@@ -34,10 +37,8 @@ export interface RangeScanOptions {
   budget: EventLoopBudget;
 }
 
-export const rangeRpcKind = 'range';
+const rangeRpcKind = 'range';
 const baseTimeoutMs = 1_000;
-const minBackoffMs = 25;
-const maxBackoffMs = 200;
 /**
  * Standard deviations added to a worker's expected share of a page. Only one page in thousands needs more.
  */
@@ -53,7 +54,7 @@ interface Missing {
 const notRequested: Missing = { reason: 'unavailable', detail: 'not attempted yet' };
 const noRing: Missing = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
-export class RangeScan {
+class RangeScan {
   private rows: RangeRow[] = [];
   private bytes = 0;
   private count = 0;
@@ -107,7 +108,7 @@ export class RangeScan {
   }
 
   private pause(): void {
-    this.backoffMs = Math.min(maxBackoffMs, Math.max(minBackoffMs, this.backoffMs * 2));
+    this.backoffMs = nextBackoffMs(this.backoffMs);
     this.retryAt = this.options.clock.now() + this.backoffMs;
   }
 
@@ -156,7 +157,8 @@ export class RangeScan {
     }
     const remainingMs = Math.min(baseTimeoutMs * (1 + this.attempts), this.deadline - clock.now());
     rpc.call(worker, rangeRpcKind, encode(rangeRequestCodec, request), remainingMs, (response) => {
-      if (response instanceof Uint8Array) this.onResponse(partitions, decodeAnswer(response));
+      if (response instanceof Uint8Array)
+        this.onResponse(partitions, decodeRpcResponse(rangeResponseCodec, response));
       else this.onFailure(worker, partitions, response);
     });
   }
@@ -235,12 +237,59 @@ export class RangeScan {
   }
 }
 
-/** Decodes a response. Returns null if it is malformed, in which case the request is retried. */
-function decodeAnswer(bytes: Uint8Array): RangeResponse | null {
-  try {
-    return decode(rangeResponseCodec, bytes);
-  } catch (error) {
-    if (error instanceof WireError) return null;
-    throw error;
+/**
+ * Maximum number of concurrent client listings of each kind. Each listing with values holds up to a page of
+ * them in memory.
+ */
+const listingsMax = { keys: 256, values: 24, count: 64 };
+
+/** Runs the range queries of this worker's clients, and serves the range requests of other workers. */
+export class RangeScanService {
+  private readonly open = new Set<RangeScan>();
+  private readonly inFlight = { keys: 0, values: 0, count: 0 };
+
+  constructor(
+    private readonly options: RangeScanOptions,
+    private readonly limits: Limits,
+  ) {
+    options.rpc.register(rangeRpcKind, (body, respond) => {
+      const request = decode(rangeRequestCodec, body);
+      new LocalPageReader(options.local, options.budget, request, (found) =>
+        respond(encode(rangeResponseCodec, found)),
+      ).start();
+    });
+  }
+
+  /**
+   * Starts a listing. `done` is called exactly once. It is called synchronously if the listing is rejected.
+   */
+  list(query: RangeQuery, done: (result: RangeResult) => void): void {
+    const { wanted } = query;
+    if (this.inFlight[wanted] >= listingsMax[wanted])
+      return done(notApplied('overloaded', 'this worker has too many listings in flight'));
+    this.inFlight[wanted] += 1;
+    const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
+    const listing = new RangeScan(this.options, query, deadline, (result) => {
+      this.inFlight[wanted] -= 1;
+      this.open.delete(listing);
+      done(result);
+    });
+    this.open.add(listing);
+    listing.start();
+  }
+
+  /** Retries paused listings. Call this when a newer ring arrives or a peer connects. */
+  retry(): void {
+    for (const listing of [...this.open]) listing.retry();
+  }
+
+  tick(): void {
+    if (this.open.size === 0) return;
+    const now = this.options.clock.now();
+    for (const listing of [...this.open]) listing.tick(now);
+  }
+
+  get isIdle(): boolean {
+    return this.open.size === 0;
   }
 }

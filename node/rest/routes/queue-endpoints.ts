@@ -1,6 +1,5 @@
-/** `/v1/claim`: delivers the first available job of a queue. */
+/** `/v1/claim` and `/v1/redrive`: the endpoints that only queues use. */
 import { Buffer } from 'node:buffer';
-import { KvorumError } from '../../../core/errors.js';
 import { claimSecondsMax } from '../../../core/protocol/model/queue.js';
 import {
   defaultRetryPolicy,
@@ -11,42 +10,35 @@ import { problemResponse, type HttpResponse } from '../../../platform/http/respo
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
-import { checkQueue, toDelayMs } from '../../service/queue-fields.js';
+import { checkQueue, malformedQuery, toDelayMs, toTtlMs } from '../../service/write.js';
 import { formatVersion } from '../../service/versions.js';
-import { validationError, toTtlMs } from '../../service/write.js';
-import type { Endpoint } from '../endpoint.js';
+import { bodyTooLargeError, type Endpoint, type Respond } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, type SplitTarget } from '../key-path.js';
-import { withWaitedHeader } from './kv-response.js';
-import { checkIdempotencyKey, parseDecimal, rejectConditions } from '../request-fields.js';
+import { parseQuery, validateKey, type SplitTarget } from '../key-path.js';
+import { appliedWriteResponse, withWaitedHeader } from './kv-response.js';
+import { checkIdempotencyKey, parseDecimal, parseWaitMs, rejectConditions } from '../request-fields.js';
 import { jsonResponse, rejectionResponse, replayedHeaders, rowJson } from './transaction-response.js';
-import { parseWaitMs } from './watch-request.js';
+import { keyBytesUpperBound } from '../../../core/limits.js';
+import { redrive, type RedriveCommand, type RedriveResult } from '../../service/operations/redrive.js';
 
 const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'maxRetryAfter'];
 
+/** `/v1/claim`: delivers the first available job of a queue. */
 export class ClaimEndpoint implements Endpoint<ClaimCommand> {
   readonly executesCommands = true;
   readonly bodyBytesMax = 0;
 
   constructor(private readonly service: KvService) {}
 
-  bodyTooLarge(): KvorumError {
-    return new KvorumError('unexpected-body', 'This request must not have a body.');
-  }
-
   accept(head: RequestHead, { query }: SplitTarget): ClaimCommand {
     const parameters = parseQuery(query, parameterNames);
-    if (head.isChunked) throw this.bodyTooLarge();
+    if (head.isChunked) throw bodyTooLargeError(this);
     rejectConditions(head);
     const queue = Buffer.from(parameters.get('prefix') ?? '');
     checkQueue(queue, 'prefix', null);
     const ttl = parseDecimal(parameters.get('ttl') ?? '30');
     if (!(ttl > 0 && ttl <= claimSecondsMax))
-      throw validationError(
-        'malformed-query',
-        null,
-        `ttl must be a number of seconds above 0, up to ${claimSecondsMax}`,
-      );
+      throw malformedQuery(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);
     const wait = parameters.get('wait');
     return {
       type: 'claim',
@@ -58,13 +50,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     };
   }
 
-  perform(
-    _method: string,
-    command: ClaimCommand,
-    _body: Uint8Array,
-    respond: (response: HttpResponse) => void,
-    caller: Caller,
-  ): void {
+  perform(command: ClaimCommand, caller: Caller, respond: Respond): void {
     const format = (_command: ClaimCommand, result: ClaimResult) =>
       withWaitedHeader(claimResponse(command, result), result.waitedMs);
     this.service.execute(caller, command, format, respond);
@@ -78,11 +64,7 @@ function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
   };
   const attempts = parameters.get('maxAttempts') ?? String(defaultRetryPolicy.maxAttempts);
   if (!/^\d+$/.test(attempts) || Number(attempts) > maxAttemptsLimit)
-    throw validationError(
-      'malformed-query',
-      null,
-      `maxAttempts must be an integer from 0 (no limit) to ${maxAttemptsLimit}`,
-    );
+    throw malformedQuery(`maxAttempts must be an integer from 0 (no limit) to ${maxAttemptsLimit}`);
   const retryAfterMs = delayMs('retryAfter') ?? defaultRetryPolicy.retryAfterMs;
   const maxRetryAfterMs =
     delayMs('maxRetryAfter') ?? Math.max(defaultRetryPolicy.maxRetryAfterMs, retryAfterMs);
@@ -100,4 +82,39 @@ function claimResponse({ ttlMs }: ClaimCommand, result: ClaimResult): HttpRespon
   const { job, attempt, version } = result;
   const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedHeaders(result)];
   return jsonResponse(200, { ...rowJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
+}
+
+/** `/v1/redrive`: moves a dead-lettered job back to its queue. */
+export class RedriveEndpoint implements Endpoint<RedriveCommand> {
+  readonly executesCommands = true;
+  readonly bodyBytesMax = 0;
+
+  constructor(private readonly service: KvService) {}
+
+  accept(head: RequestHead, { query }: SplitTarget): RedriveCommand {
+    const key = validateKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesUpperBound);
+    if (head.isChunked) throw bodyTooLargeError(this);
+    rejectConditions(head);
+    const command = {
+      type: 'redrive',
+      key,
+      idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+    } as const;
+    // The permissions are checked next, and are defined only for a valid key.
+    redrive.validate?.(command, null);
+    return command;
+  }
+
+  perform(command: RedriveCommand, caller: Caller, respond: Respond): void {
+    this.service.execute(caller, command, redriveResponse, respond);
+  }
+}
+
+function redriveResponse(_command: unknown, result: RedriveResult): HttpResponse {
+  if (result.type === 'applied') return appliedWriteResponse(result.job, result);
+  if (result.type === 'absent')
+    return problemResponse('key-not-found', 'Nothing was applied: the dead-lettered job does not exist.');
+  if (result.type !== 'blocked') return rejectionResponse(result);
+  const reason = "the job's original key is in use, or the job is a dependent key or an owner";
+  return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`);
 }
