@@ -46,10 +46,7 @@ export function loadBackupKeys(
   const invalid = recipients.find((text) => !isRecipient(text));
   if (invalid !== undefined)
     throw new TargetError('refused', `${invalid} is not a valid age public key (expected age1…)`);
-  return {
-    recipients,
-    identities: readIdentities(environment[decryptionKeyVariable] ?? ''),
-  };
+  return { recipients, identities: readIdentities(environment[decryptionKeyVariable] ?? '') };
 }
 
 /** Reads private keys from `source`: a literal key, a key file, or a directory such as a mounted Secret. */

@@ -67,13 +67,7 @@ export class TableStore implements Table {
     this.transaction = new SharedReadTransaction(this.connection, options.endOfTurn, () =>
       this.reader.clearScanCache(),
     );
-    const data: TableWriterData = {
-      path,
-      limits,
-      scrubRowsPerSecond,
-      vacuumDelayMs,
-      stats: stats.memory,
-    };
+    const data: TableWriterData = { path, limits, scrubRowsPerSecond, vacuumDelayMs, stats: stats.memory };
     this.thread = new StorageThread(
       './table/table-writer.js',
       { workerData: data },

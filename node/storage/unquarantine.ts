@@ -97,10 +97,7 @@ export function runAndLogPendingUnquarantine(directory: string, logger: Logger):
       logger.warn('local store unquarantined on request', { event: 'store_unquarantined', ...result });
   } catch (error) {
     if (!(error instanceof UnquarantineError)) throw error;
-    logger.error('unquarantine request rejected', {
-      event: 'unquarantine_rejected',
-      reason: error.message,
-    });
+    logger.error('unquarantine request rejected', { event: 'unquarantine_rejected', reason: error.message });
   }
 }
 
@@ -150,9 +147,7 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
       );
     }
     const reason = describeError(error);
-    throw new UnquarantineError(`quarantined store ${number} cannot be read: ${reason}`, {
-      cause: error,
-    });
+    throw new UnquarantineError(`quarantined store ${number} cannot be read: ${reason}`, { cause: error });
   }
 }
 
