@@ -86,12 +86,12 @@ export const faultDescriptions: Record<Fault, string> = {
 };
 
 /** Returns whether the environment defines a command for the fault. */
-export function canInflict(fault: Fault): boolean {
+export function canInjectFault(fault: Fault): boolean {
   return (process.env[`KVORUM_${fault}`] ?? '') !== '';
 }
 
 /** Injects a fault by running `KVORUM_<fault>` in bash, with NODE and COMMAND in its environment. */
-export async function inflict(fault: Fault, node = '', command = ''): Promise<string> {
+export async function injectFault(fault: Fault, node = '', command = ''): Promise<string> {
   const line = process.env[`KVORUM_${fault}`];
   if (line === undefined || line === '') throw new CommandError(`KVORUM_${fault} is not set`);
   return run('bash', ['-c', line], { environment: { NODE: node, COMMAND: command } });

@@ -1,5 +1,5 @@
 /** Selects the nodes and pods into which a scenario injects faults, and waits for nodes to recover. */
-import { inflict, waitFor } from './commands.js';
+import { injectFault, waitFor } from './commands.js';
 import { isReady, type Kubernetes, type PodView } from './kubernetes.js';
 import type { Trial } from './trial.js';
 
@@ -7,7 +7,7 @@ import type { Trial } from './trial.js';
  * Selects a node that runs workers but not the load generator, with or without the active operator as
  * requested. Prefers the node with the most workers, because its loss has the greatest impact.
  */
-export async function victimNode(trial: Trial, withActiveOperator: boolean): Promise<string> {
+export async function selectTargetNode(trial: Trial, withActiveOperator: boolean): Promise<string> {
   const { kubernetes } = trial;
   const spared = await trial.loadNode();
   const operators = await kubernetes.pods('operator');
@@ -22,7 +22,7 @@ export async function victimNode(trial: Trial, withActiveOperator: boolean): Pro
   const candidates = [...counts].sort((a, b) => b[1] - a[1]).map(([node]) => node);
   for (const node of candidates) if ((node === activeNode) === withActiveOperator) return node;
   if (withActiveOperator) await moveActiveOperator(kubernetes, active, spared);
-  if (withActiveOperator) return victimNode(trial, true);
+  if (withActiveOperator) return selectTargetNode(trial, true);
   throw new Error('every node with workers also runs the load generator or the active operator');
 }
 
@@ -41,7 +41,7 @@ async function moveActiveOperator(kubernetes: Kubernetes, active: string, spared
 }
 
 /** Returns a ready worker. It is the first by name, so that test runs are comparable. */
-export async function someWorker(kubernetes: Kubernetes, onNode?: string): Promise<PodView> {
+export async function selectWorker(kubernetes: Kubernetes, onNode?: string): Promise<PodView> {
   const pods = (await kubernetes.pods('worker')).filter(isReady);
   const found = pods.find(({ spec }) => onNode === undefined || spec.nodeName === onNode);
   if (found === undefined) throw new Error(`no ready worker${onNode === undefined ? '' : ` on ${onNode}`}`);
@@ -52,14 +52,14 @@ export async function someWorker(kubernetes: Kubernetes, onNode?: string): Promi
  * Sends SIGKILL to the pod's main process from its node. The kernel ignores SIGKILL for PID 1 when it is sent
  * from inside the container.
  */
-export function killProcessOf(pod: PodView, program: 'node' | 'operator' = 'node'): Promise<void> {
-  return onProcessOf(pod, 'kill -9 $pid', program);
+export function killPodProcess(pod: PodView, program: 'node' | 'operator' = 'node'): Promise<void> {
+  return runOnPodProcess(pod, 'kill -9 $pid', program);
 }
 
 /**
  * Runs a bash command on the pod's node. `$pid` is the pod's process, and `/proc/$pid/root` its file system.
  */
-export async function onProcessOf(
+export async function runOnPodProcess(
   pod: PodView,
   line: string,
   program: 'node' | 'operator' = 'node',
@@ -69,7 +69,7 @@ export async function onProcessOf(
   const command =
     `for p in /proc/[0-9]*; do if grep -q -e ${uid} -e ${underscored} $p/cgroup 2>/dev/null && ` +
     `tr '\\0' ' ' <$p/cmdline | grep -q dist/${program}/main.js; then pid=\${p#/proc/}; ${line} && echo done; fi; done`;
-  const output = await inflict('NODE_EXEC', pod.spec.nodeName, command);
+  const output = await injectFault('NODE_EXEC', pod.spec.nodeName, command);
   if (!output.includes('done')) throw new Error(`no process of ${pod.metadata.name} found on its node`);
 }
 

@@ -23,7 +23,7 @@ const inFlightMax = 1_000;
 const idleTimeoutMs = 60_000;
 const callsMax = 400_000;
 
-const identityFolder = '/identity';
+const identityDirectory = '/identity';
 const securePort = 443;
 
 const clock = () => Number(process.hrtime.bigint() / 1_000n) / 1_000;
@@ -60,11 +60,11 @@ function start(newPlan) {
   }, 4);
 }
 
-function speak({ name }) {
+function setProtocol({ name }) {
   secure?.agent.destroy();
   secure = null;
   if (name === undefined) return;
-  const ca = readFileSync(`${identityFolder}/ca.crt`);
+  const ca = readFileSync(`${identityDirectory}/ca.crt`);
   const options = { keepAlive: true, maxSockets: inFlightMax, timeout: idleTimeoutMs };
   // Connects by IP address and verifies the certificate against the cluster's name.
   secure = { agent: new https.Agent(options), ca, servername: name, port: securePort };
@@ -95,7 +95,7 @@ function attempt(kind, key, value, idempotencyKey, isLast) {
   const isWrite = kind === 'put';
   const headers = isWrite ? { 'Content-Type': 'text/plain', 'Content-Length': Buffer.byteLength(value) } : {};
   if (isWrite && idempotencyKey !== '') headers['Idempotency-Key'] = idempotencyKey;
-  if (secure !== null) headers.Authorization = `Bearer ${readFileSync(`${identityFolder}/token`, 'utf8')}`;
+  if (secure !== null) headers.Authorization = `Bearer ${readFileSync(`${identityDirectory}/token`, 'utf8')}`;
   const { request: begin } = secure === null ? http : https;
   const startMs = clock();
   return new Promise((resolve) => {
@@ -126,15 +126,12 @@ function attempt(kind, key, value, idempotencyKey, isLast) {
     outgoing.setTimeout(plan.timeoutMs, () => outgoing.destroy(new Error('request timed out')));
     outgoing.on('socket', (socket) => {
       if (!socket.connecting) return void (sent = true);
-      const patience = setTimeout(
-        () => outgoing.destroy(new Error('connection timed out')),
-        connectTimeoutMs,
-      );
+      const timeout = setTimeout(() => outgoing.destroy(new Error('connection timed out')), connectTimeoutMs);
       socket.once('connect', () => {
         sent = true;
-        clearTimeout(patience);
+        clearTimeout(timeout);
       });
-      socket.once('close', () => clearTimeout(patience));
+      socket.once('close', () => clearTimeout(timeout));
     });
     outgoing.end(isWrite ? value : undefined);
   });
@@ -151,7 +148,7 @@ async function stop({ file, readAll }) {
     await request('read', `load/${plan.name}/${index}`, '', '');
   }
   agent.destroy();
-  speak({});
+  setProtocol({});
   writeFileSync(file, calls.map((call) => JSON.stringify(call)).join('\n'));
   return { fired, shed, lines: calls.length };
 }
@@ -161,7 +158,7 @@ async function control(incoming) {
   for await (const chunk of incoming) body += chunk;
   const input = body === '' ? {} : JSON.parse(body);
   if (incoming.url === '/start') start(input);
-  else if (incoming.url === '/speak') speak(input);
+  else if (incoming.url === '/speak') setProtocol(input);
   else if (incoming.url === '/stop') return stop(input);
   const good = calls.filter(([, , , , , , status]) => status > 0 && status < 429).length;
   return { running: timer !== null, lines: calls.length, good, inFlight, shed };
@@ -169,7 +166,7 @@ async function control(incoming) {
 
 const server = http.createServer((incoming, response) => {
   control(incoming).then(
-    (answer) => response.end(JSON.stringify(answer)),
+    (result) => response.end(JSON.stringify(result)),
     (error) => {
       response.statusCode = 400;
       response.end(JSON.stringify({ error: error.message }));

@@ -24,7 +24,7 @@ export interface LoadCall {
 
 const { requestDeadlineMs } = defaultLimits;
 
-export interface Measures {
+export interface LoadMetrics {
   requests: number;
   failed: number;
   /**
@@ -52,7 +52,7 @@ function parseLine(line: string): LoadCall {
   return { kind, key, value, startMs, endMs, status, etag, body, idempotencyKey, isLast };
 }
 
-export function isGood({ status, kind }: LoadCall): boolean {
+export function isSuccessful({ status, kind }: LoadCall): boolean {
   return kind === 'put' ? status === 200 || status === 201 : status === 200 || status === 404;
 }
 
@@ -99,9 +99,9 @@ function writeResult({ status, etag }: LoadCall): WriteResult {
   return isUnknown ? { type: 'unknown' } : { type: 'notApplied' };
 }
 
-export function measure(calls: readonly LoadCall[]): Measures {
-  const answers = calls.filter(({ isLast }) => isLast);
-  const failed = answers.filter((call) => !isGood(call));
+export function measure(calls: readonly LoadCall[]): LoadMetrics {
+  const responses = calls.filter(({ isLast }) => isLast);
+  const failed = responses.filter((call) => !isSuccessful(call));
   const reasons = new Map<string, number>();
   for (const { status, body } of failed) {
     const reason = status <= 0 ? body : `${status} ${reasonOf(body)}`;
@@ -109,10 +109,10 @@ export function measure(calls: readonly LoadCall[]): Measures {
   }
   const commonest = [...reasons].sort((a, b) => b[1] - a[1]).slice(0, 4);
   return {
-    requests: answers.length,
+    requests: responses.length,
     failed: failed.length,
     failedEarly: failed.filter(isEarly).length,
-    unavailableMs: Math.round(longestOutageMs(answers)),
+    unavailableMs: Math.round(longestOutageMs(responses)),
     failures: commonest.map(([reason, count]) => `${count} × ${reason}`).join('; '),
   };
 }
@@ -126,9 +126,9 @@ function reasonOf(body: string): string {
   return /"type":\s*"([^"]*)"/.exec(body)?.[1] ?? body.slice(0, 80);
 }
 
-function longestOutageMs(answers: readonly LoadCall[]): number {
+function longestOutageMs(responses: readonly LoadCall[]): number {
   const byKey = new Map<string, LoadCall[]>();
-  for (const call of answers) {
+  for (const call of responses) {
     const known = byKey.get(`${call.kind} ${call.key}`);
     if (known === undefined) byKey.set(`${call.kind} ${call.key}`, [call]);
     else known.push(call);
@@ -147,7 +147,7 @@ function longestOutageOfKeyMs(calls: LoadCall[]): number {
   let goodAt = Infinity;
   let longestMs = 0;
   for (const call of calls.toReversed()) {
-    if (isGood(call)) goodAt = Math.min(goodAt, call.endMs);
+    if (isSuccessful(call)) goodAt = Math.min(goodAt, call.endMs);
     else longestMs = Math.max(longestMs, goodAt - call.startMs);
   }
   return longestMs;

@@ -59,7 +59,7 @@ export class Load {
   }
 
   /** Switches to TLS and the pod's token, with `name` as the server name. Uses plaintext if it is omitted. */
-  async speak(name?: string): Promise<void> {
+  async setProtocol(name?: string): Promise<void> {
     await this.call('speak', { name });
   }
 
@@ -79,8 +79,8 @@ export class Load {
       `const r = await fetch('${controlUrl}/${verb}', {method: 'POST', body: process.argv[1]});` +
       `process.stdout.write(await r.text()); process.exitCode = r.ok ? 0 : 1`;
     const command = ['node', '--input-type=module', '--eval', program, JSON.stringify(body)];
-    const answer = await this.kubernetes.kubectl(['exec', this.podName, '--', ...command]);
-    return JSON.parse(answer) as T;
+    const response = await this.kubernetes.kubectl(['exec', this.podName, '--', ...command]);
+    return JSON.parse(response) as T;
   }
 }
 

@@ -5,11 +5,11 @@
  * and prints a table of results. The last line is "N passed, N failed".
  */
 import { parseArgs } from 'node:util';
-import { canInflict, faultDescriptions, run, type Fault } from './commands.js';
+import { canInjectFault, faultDescriptions, run, type Fault } from './commands.js';
 import { Kubernetes } from './kubernetes.js';
 import { scenarios, type Scenario } from './scenarios/catalog.js';
 import { withOperatorsKilled } from './scenarios/operator-loss.js';
-import { tableText } from './results-table.js';
+import { formatResultsTable } from './results-table.js';
 import { Trial } from './trial.js';
 
 const { values: options, positionals } = parseArgs({
@@ -33,11 +33,11 @@ const { values: options, positionals } = parseArgs({
   },
 });
 
-const say = (line: string) => void process.stdout.write(`${line}\n`);
+const log = (line: string) => void process.stdout.write(`${line}\n`);
 process.exitCode = options.help ? help() : await main();
 
 function help(): number {
-  say(`npm test -- --cluster [options] [scenario …]
+  log(`npm test -- --cluster [options] [scenario …]
 
   --image NAME:TAG        image under test, available on every node (KVORUM_IMAGE, default kvorum:dev)
   --next-image NAME:TAG   image to upgrade to (KVORUM_NEXT_IMAGE); upgrades are skipped without it
@@ -60,14 +60,14 @@ Scenarios: ${scenarios.map(({ name }) => name).join(', ')}
 
 These variables define commands that inject faults. A scenario is skipped if one that it needs is not set:`);
   for (const [fault, description] of Object.entries(faultDescriptions))
-    say(`  KVORUM_${fault.padEnd(12)} ${description}`);
+    log(`  KVORUM_${fault.padEnd(12)} ${description}`);
   return 0;
 }
 
 async function main(): Promise<number> {
   const unknown = positionals.filter((name) => !scenarios.some((scenario) => scenario.name === name));
   if (unknown.length > 0) {
-    say(
+    log(
       `unknown scenario: ${unknown.join(', ')}; available: ${scenarios.map(({ name }) => name).join(', ')}`,
     );
     return 2;
@@ -88,7 +88,7 @@ async function main(): Promise<number> {
       target: options['backup-target'],
     },
   };
-  const trial = new Trial(kubernetes, installation, say);
+  const trial = new Trial(kubernetes, installation, log);
   const leftOut: string[] = [];
   const chosen = scenarios.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
   for (const scenario of chosen) {
@@ -99,17 +99,17 @@ async function main(): Promise<number> {
     else await scenario.run(trial);
   }
   if (!options.keep) await removeNamespace();
-  say(`\n${tableText(trial.rows)}\n`);
-  for (const scenario of leftOut) say(`Skipping the Kubernetes scenario ${scenario}`);
+  log(`\n${formatResultsTable(trial.rows)}\n`);
+  for (const scenario of leftOut) log(`Skipping the Kubernetes scenario ${scenario}`);
   const failed = trial.rows.filter(({ problems }) => problems.length > 0).length;
-  say(
+  log(
     `${trial.rows.length - failed} passed, ${failed} failed${leftOut.length > 0 ? `, ${leftOut.length} skipped` : ''}`,
   );
   return failed === 0 && trial.rows.length > 0 ? 0 : 1;
 }
 
 function missingFor({ name, needs }: Scenario): string[] {
-  const missing = needs.filter((fault: Fault) => !canInflict(fault)).map((fault) => `KVORUM_${fault}`);
+  const missing = needs.filter((fault: Fault) => !canInjectFault(fault)).map((fault) => `KVORUM_${fault}`);
   if (['upgrade', 'rollback', 'operators-killed'].includes(name) && options['next-image'] === '')
     missing.push('KVORUM_NEXT_IMAGE');
   if (name === 'earlier-release' || name === 'crd-downgrade') {
@@ -126,5 +126,5 @@ async function removeNamespace(): Promise<void> {
     options.namespace,
     '--ignore-not-found',
     '--timeout=120s',
-  ]).catch((error: unknown) => say(`failed to delete the namespace: ${String(error)}`));
+  ]).catch((error: unknown) => log(`failed to delete the namespace: ${String(error)}`));
 }

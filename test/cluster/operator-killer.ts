@@ -1,6 +1,6 @@
 /** Kills the active operator at random times during a scenario, and measures how long each takeover takes. */
-import { canInflict, pause } from './commands.js';
-import { killProcessOf } from './fault-targets.js';
+import { canInjectFault, pause } from './commands.js';
+import { killPodProcess } from './fault-targets.js';
 import { isReady, type Kubernetes, type PodView } from './kubernetes.js';
 
 const killsMin = 2;
@@ -8,9 +8,9 @@ const killsMin = 2;
 const firstMsMax = 3_000;
 const betweenMsMin = 3_000;
 const betweenMsMax = 15_000;
-const lookMs = 100;
+const pollIntervalMs = 100;
 const takeoverMsMax = 60_000;
-const killingMsMax = 90_000;
+const killMsMax = 90_000;
 
 export class OperatorKiller {
   private readonly over = new AbortController();
@@ -20,21 +20,21 @@ export class OperatorKiller {
   private readonly killing: Promise<void>;
 
   constructor(private readonly kubernetes: Kubernetes) {
-    this.killing = this.killOnAndOn();
+    this.killing = this.killRepeatedly();
   }
 
   /** Waits for the minimum number of kills, then stops. Returns a human-readable summary. */
   async stop(): Promise<string> {
-    const deadline = performance.now() + killingMsMax;
-    while (this.takeoversMs.length < killsMin && performance.now() < deadline) await pause(lookMs);
+    const deadline = performance.now() + killMsMax;
+    while (this.takeoversMs.length < killsMin && performance.now() < deadline) await pause(pollIntervalMs);
     this.over.abort();
     await this.killing;
     const { processes, pods, takeoversMs } = this;
-    const took = takeoversMs.map((ms) => Math.round(ms)).join(', ');
-    return `operators killed: ${processes} processes, ${pods} pods; takeover times (ms): ${took}`;
+    const elapsed = takeoversMs.map((ms) => Math.round(ms)).join(', ');
+    return `operators killed: ${processes} processes, ${pods} pods; takeover times (ms): ${elapsed}`;
   }
 
-  private async killOnAndOn(): Promise<void> {
+  private async killRepeatedly(): Promise<void> {
     let pauseMs = Math.random() * firstMsMax;
     for (;;) {
       await pause(pauseMs, this.over.signal);
@@ -61,7 +61,7 @@ export class OperatorKiller {
         this.takeoversMs.push(Math.max(0, lease.acquiredAt - killedAt));
         return;
       }
-      await pause(lookMs);
+      await pause(pollIntervalMs);
     }
     this.takeoversMs.push(Infinity);
   }
@@ -71,9 +71,9 @@ export class OperatorKiller {
    * time to do so. Returns the time of the kill.
    */
   private async kill(pod: PodView): Promise<number> {
-    if (canInflict('NODE_EXEC') && Math.random() < 0.5) {
+    if (canInjectFault('NODE_EXEC') && Math.random() < 0.5) {
       const killedAt = Date.now();
-      await killProcessOf(pod, 'operator');
+      await killPodProcess(pod, 'operator');
       this.processes += 1;
       return killedAt;
     }

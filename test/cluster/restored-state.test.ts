@@ -1,7 +1,7 @@
 /** Tests the restore checker on handwritten states. An error that it missed would let a bad backup pass. */
 import { describe, expect, it } from '@jest/globals';
 import type { HistoryCall } from '../simulation/checkers/history.js';
-import { judgeRestored, type Restored } from './restored-state.js';
+import { checkRestoredState, type Restored } from './restored-state.js';
 
 let id = 0;
 
@@ -12,11 +12,11 @@ function put(key: string, value: string, from: number, to: number, seq: number, 
   return { ...shared, precondition, invokedAt: from, returnedAt: to, result };
 }
 
-function unanswered(key: string, value: string, from: number): HistoryCall {
+function timedOut(key: string, value: string, from: number): HistoryCall {
   return { ...put(key, value, from, Infinity, 0), result: { type: 'unknown' } } as HistoryCall;
 }
 
-function refused(key: string, value: string, from: number): HistoryCall {
+function rejected(key: string, value: string, from: number): HistoryCall {
   return { ...put(key, value, from, from + 5, 0), result: { type: 'notApplied' } } as HistoryCall;
 }
 
@@ -43,8 +43,8 @@ const whole: Restored = {
   lossMsMax: 60_000,
 };
 
-function judged(changed: Partial<Restored>) {
-  return judgeRestored({ ...whole, ...changed });
+function check(changed: Partial<Restored>) {
+  return checkRestoredState({ ...whole, ...changed });
 }
 
 function foundWith(values: Record<string, string>): Restored['found'] {
@@ -54,16 +54,16 @@ function foundWith(values: Record<string, string>): Restored['found'] {
 
 describe('restored state checker', () => {
   it('allows the most recent writes to be missing, and reports the loss', () => {
-    expect(judged({})).toEqual({ lostMs: 39_990, lostWrites: 2, problems: [] });
+    expect(check({})).toEqual({ lostMs: 39_990, lostWrites: 2, problems: [] });
   });
 
   it('reports no loss when all writes are present', () => {
     const found = foundWith({ a: 'a3', b: 'b2' });
-    expect(judged({ found })).toEqual({ lostMs: 0, lostWrites: 0, problems: [] });
+    expect(check({ found })).toEqual({ lostMs: 0, lostWrites: 0, problems: [] });
   });
 
   it('detects a missing write that is older than the allowed loss window', () => {
-    const { problems } = judged({ lossMsMax: 30_000 });
+    const { problems } = check({ lossMsMax: 30_000 });
     expect(problems).toEqual([
       expect.stringContaining('lost despite being older than the recovery point objective: b = b2 (1-4)'),
     ]);
@@ -71,58 +71,56 @@ describe('restored state checker', () => {
 
   it('detects missing or changed keys that were written before the backup', () => {
     const found = whole.found.filter(({ key }) => key !== 'old');
-    expect(judged({ found }).problems).toEqual(['missing although written before the backup: old']);
-    expect(judged({ found: foundWith({ old: 'x' }) }).problems.join()).toContain('old = x, not kept');
+    expect(check({ found }).problems).toEqual(['missing although written before the backup: old']);
+    expect(check({ found: foundWith({ old: 'x' }) }).problems.join()).toContain('old = x, not kept');
   });
 
   it('detects a missing write that was acknowledged before a restored write started', () => {
-    const { problems } = judged({ found: foundWith({ a: 'a1', b: 'b2' }) });
+    const { problems } = check({ found: foundWith({ a: 'a1', b: 'b2' }) });
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2 (1-3) is gone, and b2')]);
   });
 
   it('detects a missing value that a client read before a restored write started', () => {
-    const calls = [before[0], before[1], unanswered('a', 'a2', 50_000), read('a', 'a2', 55_000, 3)];
+    const calls = [before[0], before[1], timedOut('a', 'a2', 50_000), read('a', 'a2', 55_000, 3)];
     const rest = [before[3], before[4]];
     const history = [...calls, ...rest].filter((call) => call !== undefined);
-    const { problems } = judged({ before: history, found: foundWith({ a: 'a1', b: 'b2' }) });
+    const { problems } = check({ before: history, found: foundWith({ a: 'a1', b: 'b2' }) });
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2')]);
   });
 
   it('allows a restored write without a response only if all writes acknowledged before it are restored', () => {
-    const history = [...before, unanswered('c', 'c1', 70_000)];
+    const history = [...before, timedOut('c', 'c1', 70_000)];
     const found = foundWith({ b: 'b2', c: 'c1' });
-    expect(judged({ before: history, found }).problems).toEqual([]);
+    expect(check({ before: history, found }).problems).toEqual([]);
     const torn = foundWith({ c: 'c1' });
-    expect(judged({ before: history, found: torn }).problems.join()).toContain(
-      'b = b2 (1-4) is gone, and c1',
-    );
+    expect(check({ before: history, found: torn }).problems.join()).toContain('b = b2 (1-4) is gone, and c1');
   });
 
   it('detects values that were never written, were rejected, or belong to another key', () => {
-    const history = [...before, refused('b', 'b3', 70_000)];
+    const history = [...before, rejected('b', 'b3', 70_000)];
     for (const b of ['x', 'b3', 'a1']) {
-      const { problems } = judged({ before: history, found: foundWith({ b }) });
+      const { problems } = check({ before: history, found: foundWith({ b }) });
       expect(problems).toEqual([`never written: b = ${b}`]);
     }
   });
 
   it('detects a key that is listed twice', () => {
-    expect(judged({ found: [...whole.found, ...whole.found.slice(0, 1)] }).problems).toEqual([
+    expect(check({ found: [...whole.found, ...whole.found.slice(0, 1)] }).problems).toEqual([
       'returned twice: a',
     ]);
   });
 
   it('detects reused or lower versions after the restore', () => {
     for (const seq of [4, 5]) {
-      const { problems } = judged({ after: [put('b', 'b4', 200_000, 200_010, seq)] });
+      const { problems } = check({ after: [put('b', 'b4', 200_000, 200_010, seq)] });
       expect(problems).toEqual([`reused version: b has 1-${seq} after 1-5`]);
     }
     const found = whole.found.map((row) => ({ ...row, version: { epoch: 1, seq: 5 } }));
-    expect(judged({ found }).problems).toEqual(['reused version: a has 1-5 after 1-5, and 2 more']);
+    expect(check({ found }).problems).toEqual(['reused version: a has 1-5 after 1-5, and 2 more']);
   });
 
   it('fails when the history has too little data to check', () => {
-    expect(judged({ after: [] }).problems).toEqual(['no version was seen after the restore']);
-    expect(judged({ lossMsMax: 200_000 }).problems).toEqual(['no write is old enough to be checked']);
+    expect(check({ after: [] }).problems).toEqual(['no version was seen after the restore']);
+    expect(check({ lossMsMax: 200_000 }).problems).toEqual(['no write is old enough to be checked']);
   });
 });

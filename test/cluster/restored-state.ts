@@ -5,13 +5,13 @@
 import type { Version } from '../../core/protocol/model/operation.js';
 import {
   compareVersions,
-  versionText,
+  formatVersion,
   type HistoryCall,
   type WriteCall,
 } from '../simulation/checkers/history.js';
 
 /** A key as read after the restore. */
-export interface FoundRow {
+export interface RestoredRow {
   key: string;
   value: string;
   version: Version;
@@ -23,14 +23,14 @@ export interface Restored {
   /** Values, by key, that were written before the backup started and not modified afterwards. */
   settled: ReadonlyMap<string, string>;
   /** All client keys after the restore, in the order in which they were returned. */
-  found: readonly FoundRow[];
+  found: readonly RestoredRow[];
   /** Client history after the restore. */
   after: readonly HistoryCall[];
   /** Allowed loss window. Writes acknowledged more than this long before the last write must be restored. */
   lossMsMax: number;
 }
 
-export interface Judgement {
+export interface RestoreCheckResult {
   /** Time from the first lost acknowledged write to the last acknowledged write. */
   lostMs: number;
   /** Number of acknowledged writes that were lost. */
@@ -39,53 +39,53 @@ export interface Judgement {
 }
 
 /** An observation by a client, at time `knownAt`, that the key had this version. */
-interface Sighting {
+interface Observation {
   key: string;
   value: string;
   version: Version;
   knownAt: number;
   /** Start time of the write, or Infinity if the version was observed by a read. */
-  begunAt: number;
+  startedAt: number;
 }
 
-export function judgeRestored(restored: Restored): Judgement {
+export function checkRestoredState(restored: Restored): RestoreCheckResult {
   const { before, after, lossMsMax } = restored;
   const problems = new Problems();
   const found = foundValues(restored, problems);
   checkOrigin(restored, found, problems);
-  const sightings = before.flatMap(sightingOf);
-  const isThere = presence(sightings, found);
-  const writes = sightings.filter(({ begunAt }) => begunAt < Infinity);
+  const observations = before.flatMap(observationOf);
+  const isPresent = presence(observations, found);
+  const writes = observations.filter(({ startedAt }) => startedAt < Infinity);
   const endedAt = writes.reduce((latest, { knownAt }) => Math.max(latest, knownAt), 0);
   if (!writes.some(({ knownAt }) => knownAt < endedAt - lossMsMax)) {
     problems.add('no write is old enough to be checked', '');
   }
-  const latest = latestWrite(before, sightings, isThere, found);
-  const gone = sightings.filter((sighting) => isThere(sighting) === false);
-  for (const sighting of gone) {
-    const { key, value, version, knownAt } = sighting;
-    const named = `${key} = ${value} (${versionText(version)})`;
+  const latest = latestWrite(before, observations, isPresent, found);
+  const gone = observations.filter((observation) => isPresent(observation) === false);
+  for (const observation of gone) {
+    const { key, value, version, knownAt } = observation;
+    const named = `${key} = ${value} (${formatVersion(version)})`;
     const ageMs = Math.round(endedAt - knownAt);
     if (ageMs > lossMsMax)
       problems.add(
         'lost despite being older than the recovery point objective',
         `${named}, known ${ageMs} ms before the disaster`,
       );
-    if (knownAt < latest.begunAt) {
+    if (knownAt < latest.startedAt) {
       problems.add(
         'not a consistent cut',
         `${named} is gone, and ${latest.value}, which started later, is present`,
       );
     }
   }
-  const seenAfter = after.flatMap(sightingOf);
+  const seenAfter = after.flatMap(observationOf);
   if (seenAfter.length === 0) problems.add('no version was seen after the restore', '');
-  checkVersionsGoOn(sightings, [...restored.found, ...seenAfter], problems);
+  checkVersionsIncrease(observations, [...restored.found, ...seenAfter], problems);
   const firstGoneAt = gone.reduce((first, { knownAt }) => Math.min(first, knownAt), endedAt);
   return {
     lostMs: Math.round(endedAt - firstGoneAt),
-    lostWrites: gone.filter(({ begunAt }) => begunAt < Infinity).length,
-    problems: problems.told(),
+    lostWrites: gone.filter(({ startedAt }) => startedAt < Infinity).length,
+    problems: problems.summary(),
   };
 }
 
@@ -121,14 +121,14 @@ function isWritten(call: HistoryCall): call is WriteCall {
   return call.kind === 'put' && ['applied', 'unknown'].includes(call.result.type);
 }
 
-function sightingOf(call: HistoryCall): Sighting[] {
+function observationOf(call: HistoryCall): Observation[] {
   const { key, returnedAt: knownAt, result } = call;
   if (call.kind === 'read') {
     if (result.type !== 'found') return [];
-    return [{ key, value: result.value, version: result.version, knownAt, begunAt: Infinity }];
+    return [{ key, value: result.value, version: result.version, knownAt, startedAt: Infinity }];
   }
   if (result.type !== 'applied') return [];
-  return [{ key, value: call.value, version: result.version, knownAt, begunAt: call.invokedAt }];
+  return [{ key, value: call.value, version: result.version, knownAt, startedAt: call.invokedAt }];
 }
 
 /**
@@ -136,11 +136,11 @@ function sightingOf(call: HistoryCall): Sighting[] {
  * That function returns undefined if no client ever saw the version of the restored value.
  */
 function presence(
-  sightings: readonly Sighting[],
+  observations: readonly Observation[],
   found: ReadonlyMap<string, string>,
-): (sighting: Sighting) => boolean | undefined {
+): (observation: Observation) => boolean | undefined {
   const shown = new Map<string, Version>();
-  for (const { key, value, version } of sightings) if (found.get(key) === value) shown.set(key, version);
+  for (const { key, value, version } of observations) if (found.get(key) === value) shown.set(key, version);
   return ({ key, version }) => {
     const there = shown.get(key);
     if (there !== undefined) return compareVersions(version, there) <= 0;
@@ -151,16 +151,16 @@ function presence(
 /** Returns the restored write that started last. */
 function latestWrite(
   before: readonly HistoryCall[],
-  sightings: readonly Sighting[],
-  isThere: (sighting: Sighting) => boolean | undefined,
+  observations: readonly Observation[],
+  isPresent: (observation: Observation) => boolean | undefined,
   found: ReadonlyMap<string, string>,
-): { value: string; begunAt: number } {
-  let latest = { value: '', begunAt: -Infinity };
-  const consider = (value: string, begunAt: number) => {
-    if (begunAt < Infinity && begunAt > latest.begunAt) latest = { value, begunAt };
+): { value: string; startedAt: number } {
+  let latest = { value: '', startedAt: -Infinity };
+  const consider = (value: string, startedAt: number) => {
+    if (startedAt < Infinity && startedAt > latest.startedAt) latest = { value, startedAt: startedAt };
   };
-  for (const sighting of sightings)
-    if (isThere(sighting) === true) consider(sighting.value, sighting.begunAt);
+  for (const observation of observations)
+    if (isPresent(observation) === true) consider(observation.value, observation.startedAt);
   // Includes writes that never received a response.
   for (const call of before.filter(isWritten)) {
     if (found.get(call.key) === call.value) consider(call.value, call.invokedAt);
@@ -172,16 +172,16 @@ function latestWrite(
  * Checks that all versions after the restore are higher than any seen before it, because a version must never
  * identify two values.
  */
-function checkVersionsGoOn(
-  before: readonly Sighting[],
-  after: readonly FoundRow[],
+function checkVersionsIncrease(
+  before: readonly Observation[],
+  after: readonly RestoredRow[],
   problems: Problems,
 ): void {
   let highest: Version = { epoch: 0, seq: 0 };
   for (const { version } of before) if (compareVersions(version, highest) > 0) highest = version;
   for (const { key, version } of after) {
     if (compareVersions(version, highest) > 0) continue;
-    problems.add('reused version', `${key} has ${versionText(version)} after ${versionText(highest)}`);
+    problems.add('reused version', `${key} has ${formatVersion(version)} after ${formatVersion(highest)}`);
   }
 }
 
@@ -195,7 +195,7 @@ class Problems {
     else known.count += 1;
   }
 
-  told(): string[] {
+  summary(): string[] {
     return [...this.kinds].map(([kind, { count, example }]) =>
       example === '' ? kind : `${kind}: ${example}${count === 1 ? '' : `, and ${count - 1} more`}`,
     );

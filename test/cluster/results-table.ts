@@ -11,7 +11,7 @@ const headings = [
   '',
 ];
 
-export function tableText(rows: readonly Row[]): string {
+export function formatResultsTable(rows: readonly Row[]): string {
   const cells = rows.map((row) => [
     row.scenario,
     ...[row.requests, row.failed, row.unavailableMs, row.replicatedAfterS].map(

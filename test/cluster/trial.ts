@@ -51,7 +51,7 @@ export interface Disturbance {
 
 export interface Action {
   /** Time of the fault injection, from `performance.now()`. */
-  harmedAt: number;
+  faultAt: number;
   /** Calls of other clients, which are checked together with those of the load generator. */
   furtherCalls?: LoadCall[];
   problems?: string[];
@@ -84,9 +84,19 @@ const loadPod = 'load';
  */
 export const operatorLossMsMax = 15_000;
 
-export const openEntry = ['--set', 'cluster.clients.auth=disabled', '--set', 'cluster.clients.tls=none'];
-/** `openEntry` for the chart of release 0.2.0. */
-const earlierOpenEntry = ['--set', 'cluster.clients.auth=open', '--set', 'cluster.clients.tls=none'];
+export const insecureClientValues = [
+  '--set',
+  'cluster.clients.auth=disabled',
+  '--set',
+  'cluster.clients.tls=none',
+];
+/** `insecureClientValues` for the chart of release 0.2.0. */
+const earlierInsecureClientValues = [
+  '--set',
+  'cluster.clients.auth=open',
+  '--set',
+  'cluster.clients.tls=none',
+];
 
 export function imageValues(image: string): string[] {
   const at = image.lastIndexOf(':');
@@ -105,7 +115,7 @@ export class Trial {
   constructor(
     readonly kubernetes: Kubernetes,
     readonly installation: Installation,
-    readonly say: (line: string) => void,
+    readonly log: (line: string) => void,
   ) {}
 
   /**
@@ -117,7 +127,7 @@ export class Trial {
     options: string[],
     image = this.installation.image,
     chart = this.installation.chart,
-    entry = chart === this.installation.chart ? openEntry : earlierOpenEntry,
+    entry = chart === this.installation.chart ? insecureClientValues : earlierInsecureClientValues,
   ): Promise<void> {
     const { namespace, release } = this.kubernetes;
     const { values } = this.installation;
@@ -148,7 +158,7 @@ export class Trial {
   }
 
   /** Discards the reference to the load generator after its namespace was deleted. */
-  forgetLoad(): void {
+  resetLoad(): void {
     this.load = null;
   }
 
@@ -171,7 +181,7 @@ export class Trial {
     act: (plan: LoadPlan) => Promise<Action>,
   ): Promise<void> {
     if (this.disturb !== null) scenario += ', operators killed';
-    this.say(`${scenario} …`);
+    this.log(`${scenario} …`);
     const { unavailableMsMax } = expectation;
     if (this.disturb !== null && unavailableMsMax !== undefined) {
       expectation = { ...expectation, unavailableMsMax: Math.max(unavailableMsMax, operatorLossMsMax) };
@@ -184,7 +194,7 @@ export class Trial {
       const plan = await this.plan(expectation.retries);
       await load.start(plan);
       try {
-        await this.carryOut(row, plan, expectation, act, load);
+        await this.execute(row, plan, expectation, act, load);
       } catch (error) {
         await load.stop(false).catch(() => []);
         throw error;
@@ -192,17 +202,17 @@ export class Trial {
     } catch (error) {
       row.problems.push(error instanceof Error ? error.message : String(error));
     }
-    await this.tell(row);
+    await this.printRow(row);
   }
 
   /** Prints the result of a scenario and, if it failed, the current state of the cluster. */
-  async tell(row: Row): Promise<void> {
-    this.say(rowText(row));
+  async printRow(row: Row): Promise<void> {
+    this.log(formatRow(row));
     if (row.problems.length === 0) return;
-    for (const line of await this.kubernetes.view()) this.say(`    ${line}`);
+    for (const line of await this.kubernetes.view()) this.log(`    ${line}`);
   }
 
-  private async carryOut(
+  private async execute(
     row: Row,
     plan: LoadPlan,
     expectation: Expectation,
@@ -213,16 +223,18 @@ export class Trial {
     const before = await load.counts();
     if (before.good === 0) throw new Error('no request succeeded before the fault was injected');
     const disturbance = this.disturb?.();
-    const action = await act(plan).finally(() => disturbance?.stop().then((told) => row.remarks.push(told)));
-    const { harmedAt, furtherCalls = [], problems = [], remarks = [] } = action;
+    const action = await act(plan).finally(() =>
+      disturbance?.stop().then((summary) => row.remarks.push(summary)),
+    );
+    const { faultAt, furtherCalls = [], problems = [], remarks = [] } = action;
     row.problems.push(...problems);
     row.remarks.push(...remarks);
-    row.replicatedAfterS = await this.replicatedAfterS(harmedAt);
+    row.replicatedAfterS = await this.replicatedAfterS(faultAt);
     await pause(afterwardsMs);
     const calls = await load.stop();
-    const refused = expectation.mayBeRefused === true ? calls.filter(({ status }) => status === 429) : [];
-    if (refused.length > 0) row.remarks.push(`${refused.length} × 429`);
-    const measures = measure(calls.filter((call) => !refused.includes(call)));
+    const rejected = expectation.mayBeRefused === true ? calls.filter(({ status }) => status === 429) : [];
+    if (rejected.length > 0) row.remarks.push(`${rejected.length} × 429`);
+    const measures = measure(calls.filter((call) => !rejected.includes(call)));
     Object.assign(row, {
       requests: measures.requests,
       failed: measures.failed,
@@ -241,38 +253,38 @@ export class Trial {
       row.problems.push(`a key was unavailable for more than ${operatorLossMsMax} ms`);
     }
     if (measures.unavailableMs === Infinity) row.problems.push('a key never became available again');
-    const isSpoilt = expectation.failsNothing === true && measures.failed > 0;
-    row.isPromiseKept = !isSpoilt && measures.unavailableMs <= (expectation.unavailableMsMax ?? Infinity);
+    const isInvalid = expectation.failsNothing === true && measures.failed > 0;
+    row.isPromiseKept = !isInvalid && measures.unavailableMs <= (expectation.unavailableMsMax ?? Infinity);
   }
 
   private async keep(scenario: string, calls: readonly LoadCall[]): Promise<void> {
-    const folder = this.installation.histories;
-    if (folder === '') return;
-    await mkdir(folder, { recursive: true });
+    const directory = this.installation.histories;
+    if (directory === '') return;
+    await mkdir(directory, { recursive: true });
     const name = `${this.runs}-${scenario.replaceAll(/[^a-z0-9]+/gi, '-')}.jsonl`;
     // Converts the load generator's monotonic times to wall-clock times. This is only valid on the same host.
     const zeroMs = Date.now() - Number(process.hrtime.bigint() / 1_000n) / 1_000;
     const lines = calls.map((call) =>
       JSON.stringify({ at: new Date(zeroMs + call.startMs).toISOString(), ...call }),
     );
-    await writeFile(path.join(folder, name), `${lines.join('\n')}\n`);
+    await writeFile(path.join(directory, name), `${lines.join('\n')}\n`);
   }
 
   /**
    * Returns the seconds from the fault until full replication, or 0 if replication never degraded. The state
    * must be stable for a while, because the fault may not have been detected yet.
    */
-  private async replicatedAfterS(harmedAt: number): Promise<number> {
+  private async replicatedAfterS(faultAt: number): Promise<number> {
     const steadyMs = 6_000;
     const deadline = performance.now() + replicationTimeoutMs;
     let since: number | null = null;
-    let wasHarmed = false;
+    let faultInjected = false;
     while (performance.now() < deadline) {
       const whole = await this.kubernetes.isFullyReplicated().catch(() => false);
-      if (!whole) [since, wasHarmed] = [null, true];
+      if (!whole) [since, faultInjected] = [null, true];
       else since ??= performance.now();
       if (since !== null && performance.now() - since > steadyMs) {
-        return wasHarmed ? Math.round((since - harmedAt) / 100) / 10 : 0;
+        return faultInjected ? Math.round((since - faultAt) / 100) / 10 : 0;
       }
       await pause(700);
     }
@@ -291,7 +303,7 @@ function promiseOf({ failsNothing, unavailableMsMax }: Expectation): string {
   return unavailableMsMax === undefined ? '' : `≤ ${unavailableMsMax} ms`;
 }
 
-export function rowText(row: Row): string {
+export function formatRow(row: Row): string {
   const verdict = row.problems.length > 0 ? `FAILED: ${row.problems.join('; ')}` : 'ok';
   const { requests, failed, unavailableMs, replicatedAfterS } = row;
   const numbers =
@@ -299,5 +311,5 @@ export function rowText(row: Row): string {
       ? ''
       : `${requests} requests, ${failed ?? '?'} failed, unavailable ${unavailableMs ?? '?'} ms, ` +
         `replicated after ${replicatedAfterS ?? '?'} s — `;
-  return `  ${numbers}${verdict}${row.remarks.map((remark) => `\n    ${remark}`).join('')}`;
+  return `  ${numbers}${verdict}${row.remarks.map((note) => `\n    ${note}`).join('')}`;
 }

@@ -4,7 +4,7 @@
  */
 import type { Version } from '../../core/protocol/model/operation.js';
 import { epochAt } from '../../core/replication/state/partition-log.js';
-import { versionText, type Finding, type HistoryCall } from './checkers/history.js';
+import { formatVersion, type Finding, type HistoryCall } from './checkers/history.js';
 import type { LogView } from './storage/storage-engine.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
@@ -16,14 +16,14 @@ interface GivenUp {
   logs: (LogView | null)[];
 }
 
-export class GivenUpDisks {
-  private readonly away = new Set<WorkerNode>();
+export class AbandonedDisks {
+  private readonly offline = new Set<WorkerNode>();
   private readonly disks: GivenUp[] = [];
 
   constructor(private readonly world: World) {}
 
-  isAway(node: WorkerNode): boolean {
-    return this.away.has(node);
+  isOffline(node: WorkerNode): boolean {
+    return this.offline.has(node);
   }
 
   /** Stops the first voter so that it falls behind, then takes the others offline and restarts it. */
@@ -43,19 +43,19 @@ export class GivenUpDisks {
     for (const node of nodes) {
       node.stop('power');
       node.staysDown = true;
-      this.away.add(node);
+      this.offline.add(node);
       const { engine } = node.disk;
       const logs = Array.from({ length: partitions }, (_, partition) => engine.logView(partition));
       this.disks.push({ storeId: engine.storeId, logs });
     }
   }
 
-  comeBack(): void {
-    for (const node of this.away) {
+  reconnect(): void {
+    for (const node of this.offline) {
       node.staysDown = false;
       this.world.restartLater(node, this.world.random.between(20, 3_000));
     }
-    this.away.clear();
+    this.offline.clear();
   }
 
   /**
@@ -66,8 +66,8 @@ export class GivenUpDisks {
     for (const { partition, result } of lost) {
       if (result.type !== 'applied') continue;
       const holders = this.disks.filter(({ logs }) => holds(logs[partition], result.version));
-      if (holders.length > 0 && !holders.some(({ storeId }) => this.world.keptStores.has(storeId)))
-        return `partition ${partition}: ${versionText(result.version)} was deleted from a disk that had returned`;
+      if (holders.length > 0 && !holders.some(({ storeId }) => this.world.retainedStores.has(storeId)))
+        return `partition ${partition}: ${formatVersion(result.version)} was deleted from a disk that had returned`;
     }
     return undefined;
   }

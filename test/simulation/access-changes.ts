@@ -12,12 +12,12 @@ import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
 const changeMsMax = 1_500;
-const toldMsMax = 2_000;
+const publishMsMax = 2_000;
 const keptMsMax = 30;
 
 export class AccessChanges {
   private readonly random: Random;
-  private newest = documentOf(0);
+  private latest = documentOf(0);
   private isOver = false;
   /** The policy persisted on each worker's disk. */
   private readonly kept = new Map<string, SerializedPolicy>();
@@ -25,16 +25,16 @@ export class AccessChanges {
   private readonly adopted = new Map<string, number>();
 
   constructor(private readonly world: World) {
-    this.random = world.random.aside('access');
+    this.random = world.random.derive('access');
   }
 
   start(): void {
     if (!this.world.profile.changesAccess || this.isOver) return;
-    this.newest = documentOf(this.newest.version + 1);
+    this.latest = documentOf(this.latest.version + 1);
     this.world.coverage.count('access policy changed');
     for (const controller of this.world.controllers) {
-      const document = this.newest;
-      this.world.scheduler.schedule(this.random.between(0, toldMsMax), 'access policy published', () => {
+      const document = this.latest;
+      this.world.scheduler.schedule(this.random.between(0, publishMsMax), 'access policy published', () => {
         const { run } = controller;
         run?.process.enter(() => run.controller.accessChanged(document));
       });
@@ -50,12 +50,12 @@ export class AccessChanges {
   difference(): string | undefined {
     const { profile, controllers, nodes } = this.world;
     if (!profile.changesAccess) return undefined;
-    for (const { run } of controllers) run?.process.enter(() => run.controller.accessChanged(this.newest));
-    const behind = nodes.find(({ id }) => (this.adopted.get(id) ?? 0) < this.newest.version);
+    for (const { run } of controllers) run?.process.enter(() => run.controller.accessChanged(this.latest));
+    const behind = nodes.find(({ id }) => (this.adopted.get(id) ?? 0) < this.latest.version);
     return behind === undefined ? undefined : `${behind.id} has an outdated access policy`;
   }
 
-  keeperOf(run: WorkerRun): PolicyStore | undefined {
+  policyStoreOf(run: WorkerRun): PolicyStore | undefined {
     if (!this.world.profile.changesAccess) return undefined;
     const { scheduler } = this.world;
     const { node, process } = run;

@@ -3,7 +3,7 @@ import type { SafetyRuleName } from '../../core/safety-rules.js';
 import { faults, type FaultProfile } from './fault-profile-builders.js';
 import { fromBackup, inUse, type Profile } from './profile.js';
 
-function marks(profile: Profile): void {
+function cuts(profile: Profile): void {
   profile.markEveryMs = 100;
   profile.partitions = 4;
   profile.clients.count = 6;
@@ -17,16 +17,16 @@ function archived(profile: Profile): void {
   profile.limits.maxLogBytesPerPartition = 4_096;
 }
 
-export const markFaultProfiles: Partial<Record<SafetyRuleName, FaultProfile>> = {
+export const backupFaultProfiles: Partial<Record<SafetyRuleName, FaultProfile>> = {
   // The command to resume writes reaches some workers late.
   'cut-needs-write-pause': (profile) => {
-    marks(profile);
+    cuts(profile);
     Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.2, lateMs: 300 });
     faults(profile, { slowLink: 2 }, 2_000);
   },
   // Primaries are reachable from the controller but not from their followers, and are then killed.
   'cut-needs-commit': (profile) => {
-    marks(profile);
+    cuts(profile);
     Object.assign(profile.limits, {
       readLeaseDurationMs: 3_000,
       fenceTimeoutMs: 3_500,

@@ -20,11 +20,11 @@ import type { Restorer } from '../../node/ports.js';
 import { checksum } from '../../platform/checksum.js';
 import type { HistoryCall } from './checkers/history.js';
 import { present } from './present.js';
-import { Restoration } from './cluster-rollback.js';
+import { ClusterRollback } from './cluster-rollback.js';
 import type { LogView, StorageImage } from './storage/storage-engine.js';
 import type { WorkerNode, WorkerRun } from './worker-node.js';
 
-const lookEveryMs = 20;
+const pollIntervalMs = 20;
 const snapshotNumber = 1;
 
 interface MadeStore {
@@ -34,13 +34,13 @@ interface MadeStore {
   logs: { partition: number; view: LogView | null }[];
 }
 
-export class BackupRestoration extends Restoration {
+export class BackupRestore extends ClusterRollback {
   /** All entries committed before the loss, by partition and sequence number. */
   private readonly committed = new Map<number, Map<number, Entry>>();
-  private mark: ConsistentCut | null = null;
+  private cut: ConsistentCut | null = null;
   /** The interval during which the consistent cut was taken. */
-  private markedBetween = { from: Infinity, to: Infinity };
-  private burntAt = Infinity;
+  private cutInterval = { from: Infinity, to: Infinity };
+  private destroyedAt = Infinity;
   /**
    * Local stores built from the backup, latest last. A ring that the worker has not received may list any of
    * them.
@@ -50,18 +50,18 @@ export class BackupRestoration extends Restoration {
   private epoch = 0;
 
   override wanted(): string {
-    return this.burntAt === Infinity ? '' : 'the backup';
+    return this.destroyedAt === Infinity ? '' : 'the backup';
   }
 
   override begin(chaosMs: number, restored: () => void): void {
     const random = this.world.random.fork('restoration');
-    const markAt = random.between(0.1, 0.5) * chaosMs;
-    const burnAt = random.between(0.6, 0.8) * chaosMs;
-    const awayMs = random.between(100, 1_000);
-    this.later(markAt, () => this.takeMark());
-    this.later(burnAt, () => {
-      if (this.mark === null || !this.isComplete(this.mark)) return;
-      this.burn(awayMs);
+    const cutAt = random.between(0.1, 0.5) * chaosMs;
+    const destroyAt = random.between(0.6, 0.8) * chaosMs;
+    const downtimeMs = random.between(100, 1_000);
+    this.later(cutAt, () => this.takeCut());
+    this.later(destroyAt, () => {
+      if (this.cut === null || !this.isComplete(this.cut)) return;
+      this.destroyAll(downtimeMs);
       restored();
     });
   }
@@ -70,28 +70,28 @@ export class BackupRestoration extends Restoration {
     this.world.scheduler.schedule(delayMs, 'backup', run);
   }
 
-  private takeMark(): void {
+  private takeCut(): void {
     const { scheduler, controllers } = this.world;
     const run = controllers.find((controller) => controller.run !== null)?.run ?? null;
-    if (run === null) return this.later(lookEveryMs, () => this.takeMark());
+    if (run === null) return this.later(pollIntervalMs, () => this.takeCut());
     const from = scheduler.now;
     run.process.enter(() =>
       run.controller.takeCut((outcome) => {
-        if (this.burntAt < Infinity || this.mark !== null || !('positions' in outcome)) return;
-        this.mark = outcome;
-        this.markedBetween = { from, to: scheduler.now };
+        if (this.destroyedAt < Infinity || this.cut !== null || !('positions' in outcome)) return;
+        this.cut = outcome;
+        this.cutInterval = { from, to: scheduler.now };
       }),
     );
     // Retry in case the controller terminated before taking the cut.
     this.later(2_000, () => {
-      if (this.mark === null && this.burntAt === Infinity) this.takeMark();
+      if (this.cut === null && this.destroyedAt === Infinity) this.takeCut();
     });
   }
 
   override applied(partition: number, entries: readonly Entry[]): void {
     const found = this.committed.get(partition) ?? new Map<number, Entry>();
     this.committed.set(partition, found);
-    if (this.burntAt === Infinity) for (const entry of entries) found.set(entry.seq, entry);
+    if (this.destroyedAt === Infinity) for (const entry of entries) found.set(entry.seq, entry);
   }
 
   /** Returns whether every entry up to the cut has been applied to a table. */
@@ -99,7 +99,7 @@ export class BackupRestoration extends Restoration {
     return positions.every(({ partition, seq }) => (this.committed.get(partition)?.size ?? 0) >= seq);
   }
 
-  private burn(awayMs: number): void {
+  private destroyAll(downtimeMs: number): void {
     const { world } = this;
     world.coverage.count('total cluster loss and restore from a backup');
     world.note('fault', 'total cluster loss');
@@ -109,14 +109,14 @@ export class BackupRestoration extends Restoration {
       node.stop('killed');
       node.disk.engine.wipe();
     }
-    world.ringStore.burn();
+    world.ringStore.destroyAll();
     world.invariants.restore({ partitions: new Map(), stores: new Map() });
-    for (const set of [world.lostStores, world.olderStores]) set.clear();
-    this.burntAt = world.scheduler.now;
+    for (const set of [world.lostStores, world.staleStores]) set.clear();
+    this.destroyedAt = world.scheduler.now;
     for (const client of world.clients) client.forgetWritten();
     for (const call of world.history.splice(0)) this.record(call);
-    for (const node of world.nodes) world.restartLater(node, awayMs);
-    this.later(awayMs, () => {
+    for (const node of world.nodes) world.restartLater(node, downtimeMs);
+    this.later(downtimeMs, () => {
       for (const controller of world.controllers) controller.start();
       const { callsMax, count } = world.profile.clients;
       for (const client of world.clients) client.start(Math.ceil(callsMax / count / 2));
@@ -125,13 +125,14 @@ export class BackupRestoration extends Restoration {
 
   override record(call: HistoryCall): void {
     const { history } = this.world;
-    const isKept = this.burntAt === Infinity || call.invokedAt >= this.burntAt || this.isRestored(call);
+    const isKept =
+      this.destroyedAt === Infinity || call.invokedAt >= this.destroyedAt || this.isRestored(call);
     if (isKept) history.push(call);
     else this.lostCalls.push(call);
   }
 
   private isRestored({ kind, partition, invokedAt, returnedAt, result }: HistoryCall): boolean {
-    const { from, to } = this.markedBetween;
+    const { from, to } = this.cutInterval;
     if (kind !== 'read' && result.type === 'applied') return this.isBelow(partition, result.version);
     // The write may have been applied, but it can be in the backup only if it started before the cut.
     if (kind !== 'read' && result.type === 'unknown') return invokedAt < to;
@@ -139,13 +140,13 @@ export class BackupRestoration extends Restoration {
   }
 
   private isBelow(partition: number, { seq }: Version): boolean {
-    return seq <= (this.mark?.positions[partition]?.seq ?? 0);
+    return seq <= (this.cut?.positions[partition]?.seq ?? 0);
   }
 
   /** Returns the calls with their restored versions translated to the restore epoch. */
   override renewed(calls: readonly HistoryCall[]): HistoryCall[] {
-    if (this.burntAt === Infinity) return [...calls];
-    return calls.map((call) => (call.invokedAt >= this.burntAt ? call : this.renewedCall(call)));
+    if (this.destroyedAt === Infinity) return [...calls];
+    return calls.map((call) => (call.invokedAt >= this.destroyedAt ? call : this.renewedCall(call)));
   }
 
   private renewedCall(call: HistoryCall): HistoryCall {
@@ -167,13 +168,13 @@ export class BackupRestoration extends Restoration {
   }
 
   private take(run: WorkerRun, order: RestoreCommand | null): RestoreState {
-    const made = this.stores.get(run.node)?.at(-1);
+    const created = this.stores.get(run.node)?.at(-1);
     const found = this.found();
-    if (order === null || order.epoch < (made?.order.epoch ?? 0))
-      return { failed: '', found, made: made === undefined ? null : stateOf(made) };
-    if (made !== undefined && isSameRestoreCommand(made.order, order))
-      return { failed: '', found, made: stateOf(made) };
-    const loadMs = this.world.random.aside('loading').between(10, 800);
+    if (order === null || order.epoch < (created?.order.epoch ?? 0))
+      return { failed: '', found, made: created === undefined ? null : stateOf(created) };
+    if (created !== undefined && isSameRestoreCommand(created.order, order))
+      return { failed: '', found, made: stateOf(created) };
+    const loadMs = this.world.random.derive('loading').between(10, 800);
     const text = JSON.stringify(order);
     if (run.loading !== text) {
       run.loading = text;
@@ -186,7 +187,7 @@ export class BackupRestoration extends Restoration {
   }
 
   private found(): FoundBackup {
-    const { wallMs, positions } = present(this.mark ?? undefined);
+    const { wallMs, positions } = present(this.cut ?? undefined);
     const highestEpoch = Math.max(...positions.map(({ epoch }) => epoch));
     const times = { instantMs: wallMs, endedAtMs: wallMs };
     return { folder: 'backup', partitionCount: positions.length, highestEpoch, ...times };
@@ -199,14 +200,14 @@ export class BackupRestoration extends Restoration {
     for (const engine of [source, target]) engine.open({ worker: '', runId: '' });
     const { epoch } = order;
     for (const partition of order.partitions) {
-      const { seq: atSeq } = present(this.mark?.positions[partition]);
+      const { seq: atSeq } = present(this.cut?.positions[partition]);
       const entries = Array.from({ length: atSeq }, (_, index) =>
         entryInEpoch(present(this.committed.get(partition)?.get(index + 1)), epoch),
       );
       source.apply([{ partition, entries }], latestFormat());
       const { handle } = source.openSnapshot(partition);
-      const { rows, last } = source.readCopy(handle, Infinity);
-      source.closeCopy(handle);
+      const { rows, last } = source.readSnapshot(handle, Infinity);
+      source.closeSnapshot(handle);
       target.stage(partition, { number: snapshotNumber, atSeq, chunk: 0, rows, last });
       const epochStarts = [{ epoch, firstSeq: 1 }];
       const copy = { number: snapshotNumber, atSeq };
@@ -216,39 +217,39 @@ export class BackupRestoration extends Restoration {
       target.installSnapshot(partition, snapshotNumber);
       logs.push({ partition, view: target.logView(partition) });
     }
-    const made = { order, storeId: target.storeId, image: target.image(), logs };
+    const created = { order, storeId: target.storeId, image: target.image(), logs };
     source.wipe();
     target.wipe();
-    return made;
+    return created;
   }
 
   /** Restarts the worker on a restored local store once the ring lists that store. */
-  override heardRing(run: WorkerRun, ring: RingRecord): void {
+  override onRingReceived(run: WorkerRun, ring: RingRecord): void {
     const { node } = run;
     const { storeId } = run.identity;
-    const made = this.stores
+    const created = this.stores
       .get(node)
       ?.find((one) => hostsAnyReplica(ring, { id: node.id, storeId: one.storeId }));
-    if (made === undefined || hostsAnyReplica(ring, { id: node.id, storeId })) return;
+    if (created === undefined || hostsAnyReplica(ring, { id: node.id, storeId })) return;
     this.later(0, () => {
       if (node.run !== run) return;
       node.stop('killed');
-      node.disk.engine.restore(made.image);
+      node.disk.engine.restore(created.image);
       this.stores.delete(node);
       this.world.restartLater(node, 20);
     });
   }
 
-  override ringAppears(ring: RingRecord): void {
+  override onRingCreated(ring: RingRecord): void {
     if (this.epoch > 0) return;
-    for (const [{ id }, made] of this.stores)
-      for (const { storeId, logs } of made)
+    for (const [{ id }, created] of this.stores)
+      for (const { storeId, logs } of created)
         if (hostsAnyReplica(ring, { id, storeId }))
           for (const { partition, view } of logs) this.world.invariants.restored(storeId, partition, view);
   }
 
   override ringChanged(before: RingRecord | null, after: RingRecord): void {
-    if (before === null && this.burntAt < Infinity && this.epoch === 0) this.epoch = after.epochCounter;
+    if (before === null && this.destroyedAt < Infinity && this.epoch === 0) this.epoch = after.epochCounter;
   }
 }
 

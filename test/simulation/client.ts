@@ -19,13 +19,13 @@ import type { HistoryResult } from '../../core/protocol/messages/history.js';
 import type { RangeResult } from '../../core/protocol/model/range-query.js';
 import type { HistoryCall, ReadCall, WriteCall } from './checkers/history.js';
 import type { Random } from './random.js';
-import { chooseQuery, readsIn } from './listed-keys.js';
-import { checkPast } from './version-history.js';
+import { chooseQuery, impliedReads } from './listed-keys.js';
+import { checkHistoryRead } from './version-history.js';
 import { paddedValue, valueText } from './storage/value-text.js';
 import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
-const triesMax = 4;
+const attemptsMax = 4;
 /** Maximum number of applied writes kept for replay. */
 const writtenMax = 30;
 const none: Precondition = { type: 'none', versions: null };
@@ -54,7 +54,7 @@ export class SimulatedClient {
     readonly index: number,
     private readonly random: Random,
   ) {
-    this.lists = random.aside(`lists of client ${index}`);
+    this.lists = random.derive(`lists of client ${index}`);
   }
 
   /** Starts making `calls` calls, and resets the success and failure counts. */
@@ -72,7 +72,7 @@ export class SimulatedClient {
    */
   forgetWritten(): void {
     this.written = [];
-    if (this.repeated !== undefined) this.world.repeats.unchecked.add(this.repeated.key);
+    if (this.repeated !== undefined) this.world.retryWindow.unchecked.add(this.repeated.key);
   }
 
   get busy(): boolean {
@@ -85,25 +85,25 @@ export class SimulatedClient {
     if (!this.working) return;
     this.callsLeft -= 1;
     const key = `k${this.random.integer(1, keys)}`;
-    const goOn = () => {
+    const proceed = () => {
       const pause = -Math.log(1 - this.random.next()) * thinkMs;
       this.world.scheduler.schedule(pause, 'client thinks', () => this.next());
     };
     const { listChance, pinnedReaders } = this.world.profile.clients;
     if (this.index <= pinnedReaders)
-      return this.read(this.chooseRead(key), goOn, this.world.entrances[this.index - 1]?.run ?? undefined);
-    if (listChance > 0 && this.lists.chance(listChance)) return this.list(goOn);
-    if (listChance > 0 && this.lists.chance(listChance)) return this.lookBack(key, goOn);
-    this.repeated = this.chooseRepeat();
-    if (this.repeated !== undefined) this.write(this.repeated, 1, goOn);
-    else if (this.random.chance(0.42)) this.read(this.chooseRead(key), goOn);
-    else this.write(this.chooseWrite(key), 1, goOn);
+      return this.read(this.chooseRead(key), proceed, this.world.entrances[this.index - 1]?.run ?? undefined);
+    if (listChance > 0 && this.lists.chance(listChance)) return this.list(proceed);
+    if (listChance > 0 && this.lists.chance(listChance)) return this.readHistory(key, proceed);
+    this.repeated = this.chooseRetry();
+    if (this.repeated !== undefined) this.write(this.repeated, 1, proceed);
+    else if (this.random.chance(0.42)) this.read(this.chooseRead(key), proceed);
+    else this.write(this.chooseWrite(key), 1, proceed);
   }
 
-  private chooseRepeat(): WriteCall | undefined {
+  private chooseRetry(): WriteCall | undefined {
     const { repeatChance } = this.world.profile.clients;
     if (repeatChance === 0 || !this.random.chance(repeatChance)) return undefined;
-    this.written = this.written.filter((call) => this.world.repeats.isAllowed(call.idempotencyKey));
+    this.written = this.written.filter((call) => this.world.retryWindow.isAllowed(call.idempotencyKey));
     return this.written[Math.floor(this.random.next() * this.written.length)];
   }
 
@@ -146,18 +146,18 @@ export class SimulatedClient {
   }
 
   /** Reads the historical value of `key` at a version that this client has seen. */
-  private lookBack(key: string, done: () => void): void {
+  private readHistory(key: string, done: () => void): void {
     const version = this.shown.get(key);
     const { restoresAll, losesMost } = this.world.profile;
     if (version === undefined || restoresAll || losesMost) return done();
     const query = { key: keyBytes(key), version, throughSeq: 0, limit: 1, hasValues: true };
-    this.ask<HistoryResult>(
+    this.sendRequest<HistoryResult>(
       this.chooseRun(),
       (target, reply) => target.gateway.history(query, reply),
-      (answer) => {
-        const result = answer.type === 'answered' ? answer.outcome : null;
-        this.world.coverage.count(`client: history read ${result?.type ?? answer.type}`);
-        if (result !== null) checkPast(this.world.history, key, version, result);
+      (response) => {
+        const result = response.type === 'answered' ? response.outcome : null;
+        this.world.coverage.count(`client: history read ${result?.type ?? response.type}`);
+        if (result !== null) checkHistoryRead(this.world.history, key, version, result);
         done();
       },
     );
@@ -167,14 +167,14 @@ export class SimulatedClient {
   private list(done: () => void): void {
     const query = chooseQuery(this.lists);
     const invokedAt = this.world.scheduler.now;
-    this.ask<RangeResult>(
+    this.sendRequest<RangeResult>(
       this.chooseRun(),
       (target, reply) => target.gateway.list(query, reply),
-      (answer) => {
-        const result = answer.type === 'answered' ? answer.outcome : null;
-        this.world.coverage.count(`client: listing ${result?.type ?? answer.type}`);
+      (response) => {
+        const result = response.type === 'answered' ? response.outcome : null;
+        this.world.coverage.count(`client: listing ${result?.type ?? response.type}`);
         if (result?.type === 'found') {
-          for (const { key, result: seen } of readsIn(query, result, this.world.profile.clients.keys)) {
+          for (const { key, result: seen } of impliedReads(query, result, this.world.profile.clients.keys)) {
             if (seen.type === 'found') this.show(key, seen.version);
             const partition = partitionOf(keyBytes(key), this.world.profile.partitions);
             const returnedAt = this.world.scheduler.now;
@@ -190,7 +190,7 @@ export class SimulatedClient {
 
   /** Performs one read, which is linearizable unless `operation` specifies otherwise. */
   read(operation: ReadOperation & { text: string }, done: (call: ReadCall) => void, run?: WorkerRun): void {
-    const { text, ...asked } = operation;
+    const { text, ...request } = operation;
     const call: ReadCall = {
       id: this.world.nextId(),
       key: text,
@@ -202,12 +202,12 @@ export class SimulatedClient {
       returnedAt: Infinity,
       result: { type: 'failed' },
     };
-    this.ask<ReadOutcome>(
+    this.sendRequest<ReadOutcome>(
       run ?? this.chooseRun(),
-      (target, reply) => target.gateway.read(asked, reply),
-      (answer) => {
+      (target, reply) => target.gateway.read(request, reply),
+      (response) => {
         call.returnedAt = this.world.scheduler.now;
-        const outcome = answer.type === 'answered' ? answer.outcome : null;
+        const outcome = response.type === 'answered' ? response.outcome : null;
         if (outcome?.type === 'found') {
           const { version, value } = outcome.row;
           call.result = { type: 'found', version: { ...version }, value: valueText(value) };
@@ -222,8 +222,8 @@ export class SimulatedClient {
   }
 
   /** Performs one write. A write with an idempotency key is retried while its outcome is unknown. */
-  write(wanted: WriteCall, tries: number, done: (call: WriteCall) => void, run?: WorkerRun): void {
-    const call = { ...wanted, invokedAt: this.world.scheduler.now };
+  write(desired: WriteCall, tries: number, done: (call: WriteCall) => void, run?: WorkerRun): void {
+    const call = { ...desired, invokedAt: this.world.scheduler.now };
     const operation: WriteOperation = {
       type: call.kind,
       key: keyBytes(call.key),
@@ -235,38 +235,38 @@ export class SimulatedClient {
       precondition: call.precondition,
       idempotencyKey: call.idempotencyKey,
     };
-    this.world.repeats.asked(operation, call.key);
-    this.ask<WriteOutcome>(
+    this.world.retryWindow.recordRequest(operation, call.key);
+    this.sendRequest<WriteOutcome>(
       run ?? this.chooseRun(),
       (target, reply) => target.gateway.write(operation, reply),
-      (answer) => {
-        this.settleWrite(call, answer);
+      (response) => {
+        this.settleWrite(call, response);
         const isUnknown = call.result.type === 'unknown' && call.idempotencyKey !== '';
-        if (!isUnknown || tries >= triesMax || !this.world.repeats.isAllowed(call.idempotencyKey)) {
-          this.keep(wanted, call);
+        if (!isUnknown || tries >= attemptsMax || !this.world.retryWindow.isAllowed(call.idempotencyKey)) {
+          this.keep(desired, call);
           return done(call);
         }
         const pause = this.random.between(10, 300);
         this.world.scheduler.schedule(pause, 'client retries', () =>
-          this.write(wanted, tries + 1, done, run),
+          this.write(desired, tries + 1, done, run),
         );
       },
     );
   }
 
-  private keep(wanted: WriteCall, { idempotencyKey, result }: WriteCall): void {
-    if (idempotencyKey === '' || result.type !== 'applied' || this.written.includes(wanted)) return;
-    this.written = [wanted, ...this.written].slice(0, writtenMax);
+  private keep(desired: WriteCall, { idempotencyKey, result }: WriteCall): void {
+    if (idempotencyKey === '' || result.type !== 'applied' || this.written.includes(desired)) return;
+    this.written = [desired, ...this.written].slice(0, writtenMax);
   }
 
-  private settleWrite(call: WriteCall, answer: Answer<WriteOutcome>): void {
-    if (answer.type === 'refused') call.result = { type: 'notApplied' };
-    else if (answer.type === 'silent') call.result = { type: 'unknown' };
-    else call.result = writeResult(answer.outcome);
+  private settleWrite(call: WriteCall, response: Answer<WriteOutcome>): void {
+    if (response.type === 'refused') call.result = { type: 'notApplied' };
+    else if (response.type === 'silent') call.result = { type: 'unknown' };
+    else call.result = writeResult(response.outcome);
     const { result } = call;
     if (result.type !== 'unknown') call.returnedAt = this.world.scheduler.now;
     if (result.type === 'applied') this.show(call.key, result.version);
-    if (answer.type === 'answered' && answer.outcome.type === 'applied' && answer.outcome.replayed) {
+    if (response.type === 'answered' && response.outcome.type === 'applied' && response.outcome.replayed) {
       this.world.coverage.count('client: replayed response');
     }
     this.world.coverage.count(`client: ${call.kind} ${result.type}`);
@@ -280,10 +280,10 @@ export class SimulatedClient {
     world.restoration.record(call);
     world.scheduler.mixText(call.result.type);
     if (!world.scheduler.tracing) return;
-    const asked = call.kind === 'read' ? `${call.consistency} read` : `${call.kind} ${call.value}`;
+    const request = call.kind === 'read' ? `${call.consistency} read` : `${call.kind} ${call.value}`;
     world.note(
       `client${this.index}`,
-      `${call.id} ${asked} of ${call.key} p${call.partition}: ${JSON.stringify(call.result)}`,
+      `${call.id} ${request} of ${call.key} p${call.partition}: ${JSON.stringify(call.result)}`,
     );
   }
 
@@ -299,18 +299,18 @@ export class SimulatedClient {
   }
 
   /** Sends a request to a process over the network. A lost request or response is reported as `silent`. */
-  private ask<T>(
+  private sendRequest<T>(
     run: WorkerRun | null,
     call: (run: WorkerRun, reply: (outcome: T) => void) => void,
-    done: (answer: Answer<T>) => void,
+    done: (response: Answer<T>) => void,
   ): void {
     const { scheduler, network, profile } = this.world;
     const place = `client${this.index}`;
     let settled = false;
-    const settle = (answer: Answer<T>) => {
+    const settle = (response: Answer<T>) => {
       if (settled) return;
       settled = true;
-      done(answer);
+      done(response);
     };
     if (run === null) {
       scheduler.schedule(1, 'client refused', () => settle({ type: 'refused' }));
@@ -321,12 +321,12 @@ export class SimulatedClient {
     );
     scheduler.schedule(network.delay(place, run.place), 'client call', () => {
       if (!run.process.alive) return settle({ type: 'refused' });
-      const answer = (outcome: T) => {
+      const response = (outcome: T) => {
         if (!run.process.alive) return;
         const delayMs = network.delay(run.place, place);
         scheduler.schedule(delayMs, 'client reply', () => settle({ type: 'answered', outcome }));
       };
-      run.process.enter(() => call(run, answer), !this.world.profile.leasesMeetStoppedClocks);
+      run.process.enter(() => call(run, response), !this.world.profile.leasesMeetStoppedClocks);
       this.watch(
         run,
         () => settled,

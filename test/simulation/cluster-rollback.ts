@@ -22,7 +22,7 @@ interface Instant {
 
 const tryAgainMs = 5;
 
-export class Restoration {
+export class ClusterRollback {
   /** Calls that had not returned by the point in time to which the cluster was restored. */
   readonly lostCalls: HistoryCall[] = [];
   private instant: Instant | null = null;
@@ -42,12 +42,12 @@ export class Restoration {
   }
 
   /** Called when a worker receives a ring. */
-  heardRing(_run: WorkerRun, _ring: RingRecord): void {
+  onRingReceived(_run: WorkerRun, _ring: RingRecord): void {
     return undefined;
   }
 
   /** Called when a ring is created, before any other observer is notified. */
-  ringAppears(_ring: RingRecord): void {
+  onRingCreated(_ring: RingRecord): void {
     return undefined;
   }
 
@@ -70,11 +70,11 @@ export class Restoration {
     const random = this.world.random.fork('restoration');
     const keptAt = scheduler.now + random.between(0.1, 0.5) * chaosMs;
     const restoredAt = scheduler.now + random.between(0.6, 0.8) * chaosMs;
-    const awayMs = random.between(500, 2_000);
+    const downtimeMs = random.between(500, 2_000);
     scheduler.schedule(keptAt - scheduler.now, 'cluster state saved', () => this.keep(restoredAt));
     scheduler.schedule(restoredAt - scheduler.now, 'whole cluster rolled back', () => {
       if (this.instant === null) return;
-      this.restore(this.instant, awayMs);
+      this.restore(this.instant, downtimeMs);
       restored();
     });
   }
@@ -86,7 +86,7 @@ export class Restoration {
     const isQuiet = nodes.every(
       ({ disk, olderTwin }) => !disk.isCommitting && disk.engine.storeId !== '' && olderTwin === null,
     );
-    if (!isQuiet || ringStore.record === null || ringStore.isSetBack) {
+    if (!isQuiet || ringStore.record === null || ringStore.isRolledBack) {
       const again = () => {
         if (scheduler.now < until) this.keep(until);
       };
@@ -98,11 +98,11 @@ export class Restoration {
       document: ringStore.image(),
       truth: world.invariants.image(),
       lostStores: [...world.lostStores],
-      olderStores: [...world.olderStores],
+      olderStores: [...world.staleStores],
     };
   }
 
-  private restore(instant: Instant, awayMs: number): void {
+  private restore(instant: Instant, downtimeMs: number): void {
     const { at, disks, document, truth, lostStores, olderStores } = instant;
     const { world } = this;
     world.coverage.count('whole cluster rolled back');
@@ -116,12 +116,12 @@ export class Restoration {
     world.ringStore.restore(document);
     world.invariants.restore(truth);
     replace(world.lostStores, lostStores);
-    replace(world.olderStores, olderStores);
+    replace(world.staleStores, olderStores);
     this.restoredAt = world.scheduler.now;
     for (const client of world.clients) client.forgetWritten();
     for (const call of world.history.splice(0)) this.record(call);
-    for (const node of world.nodes) world.restartLater(node, awayMs);
-    world.scheduler.schedule(awayMs, 'start after the restore', () => {
+    for (const node of world.nodes) world.restartLater(node, downtimeMs);
+    world.scheduler.schedule(downtimeMs, 'start after the restore', () => {
       for (const controller of world.controllers) controller.start();
       // The clients used up calls while the cluster was down.
       const { callsMax, count } = world.profile.clients;

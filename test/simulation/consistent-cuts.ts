@@ -3,12 +3,12 @@ import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import type { Random } from './random.js';
 import type { World } from './world.js';
 
-export class Marks {
+export class ConsistentCuts {
   readonly taken: ConsistentCut[] = [];
   private readonly random: Random;
 
   constructor(private readonly world: World) {
-    this.random = world.random.aside('when marks are taken');
+    this.random = world.random.derive('when marks are taken');
   }
 
   start(): void {

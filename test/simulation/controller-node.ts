@@ -47,10 +47,10 @@ export class ControllerRun implements Endpoint {
   readonly wanted = new Set<string>();
   readonly controller: Controller;
   /** The last position reported to this controller, by store ID. */
-  readonly toldPositions = new Map<string, number>();
+  readonly reportedPositions = new Map<string, number>();
   /** IDs of the local stores that reported being ineligible to vote. */
-  readonly doubted = new Set<string>();
-  private toldWishes = -1;
+  readonly distrusted = new Set<string>();
+  private reportedStateVersion = -1;
   private readonly outbox = new Map<string, ControlRequest[]>();
 
   constructor(
@@ -64,7 +64,7 @@ export class ControllerRun implements Endpoint {
     this.controller = new Controller({
       id: this.name,
       clusterId,
-      deploymentId: world.home,
+      deploymentId: world.deploymentId,
       limits: profile.limits,
       partitionCount: profile.partitions,
       replicationFactor: profile.replicationFactor,
@@ -79,14 +79,14 @@ export class ControllerRun implements Endpoint {
       },
       stop: (reason) => world.controllerStopped(node.id, reason),
     });
-    this.controller.log.configure(world.archivedLog.wish);
+    this.controller.log.configure(world.logArchive.spec);
     this.process.flush = () => this.flush();
   }
 
   begin(): void {
     this.world.network.attach(this);
     this.process.enter(() => {
-      this.tellExpected();
+      this.reportExpectedWorkers();
       this.controller.start();
     });
     this.tickLater();
@@ -99,14 +99,14 @@ export class ControllerRun implements Endpoint {
 
   private tickLater(): void {
     this.process.later(this.world.profile.limits.tickIntervalMs, 'controller tick', () => {
-      if (this.toldWishes !== this.world.wishes) this.tellExpected();
+      if (this.reportedStateVersion !== this.world.desiredStateVersion) this.reportExpectedWorkers();
       this.controller.tick();
       this.tickLater();
     });
   }
 
-  private tellExpected(): void {
-    this.toldWishes = this.world.wishes;
+  private reportExpectedWorkers(): void {
+    this.reportedStateVersion = this.world.desiredStateVersion;
     this.controller.workersExpected(this.world.expectedWorkers());
   }
 
@@ -167,7 +167,7 @@ export class ControllerRun implements Endpoint {
 
   frame(peer: Endpoint, { bytes }: Frame): void {
     for (const report of decode(workerReportFrameCodec, bytes)) {
-      if (report.type === 'store') this.heardOfStore(report);
+      if (report.type === 'store') this.onStoreReport(report);
       if (report.type !== 'relayed') {
         this.controller.workerReport(peer.name, report, null);
         continue;
@@ -177,9 +177,9 @@ export class ControllerRun implements Endpoint {
     }
   }
 
-  private heardOfStore({ storeId, votes, distrustReason, position }: WorkerReportOf<'store'>): void {
-    if (votes) this.toldPositions.set(storeId, position);
-    if (distrustReason !== '') this.doubted.add(storeId);
+  private onStoreReport({ storeId, votes, distrustReason, position }: WorkerReportOf<'store'>): void {
+    if (votes) this.reportedPositions.set(storeId, position);
+    if (distrustReason !== '') this.distrusted.add(storeId);
   }
 
   private flush(): void {

@@ -5,7 +5,7 @@
  */
 import type { Version } from '../../core/protocol/model/operation.js';
 import { isDataLossConfirmed, type PartitionRecord, type RingRecord } from '../../core/ring/ring-record.js';
-import { GivenUpDisks } from './abandoned-disks.js';
+import { AbandonedDisks } from './abandoned-disks.js';
 import type { HistoryCall } from './checkers/history.js';
 import type { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
@@ -13,10 +13,10 @@ import type { StorageImage } from './storage/storage-engine.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 
-const lookEveryMs = 500;
+const pollIntervalMs = 500;
 const tryAgainMs = 5;
 /** Time before the administrator deletes the PVC of a disk that blocks recovery, in milliseconds. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 export class Disaster {
   /** The latest confirmation token given to the controllers; `codes` holds all of them. */
@@ -27,10 +27,10 @@ export class Disaster {
   private readonly acceptedEpochs = new Map<number, number>();
   private readonly images = new Map<WorkerNode, { image: StorageImage; storeId: string; position: number }>();
 
-  readonly givenUp: GivenUpDisks;
+  readonly abandonedDisks: AbandonedDisks;
 
   constructor(private readonly world: World) {
-    this.givenUp = new GivenUpDisks(world);
+    this.abandonedDisks = new AbandonedDisks(world);
   }
 
   /** Schedules the disaster. `struck` is called once it has happened, so that other faults can stop. */
@@ -40,7 +40,7 @@ export class Disaster {
     for (const node of this.world.nodes)
       this.later(random.between(0.5, 0.95) * at, () => this.keepImage(node));
     this.later(at, () => {
-      if (!this.strike(random)) return;
+      if (!this.inject(random)) return;
       for (const client of this.world.clients) client.forgetWritten();
       struck();
       this.watch(random);
@@ -60,11 +60,11 @@ export class Disaster {
     this.images.set(node, { image: disk.engine.image(), storeId, position });
   }
 
-  private strike(random: Random): boolean {
+  private inject(random: Random): boolean {
     const { ring, nodes, ringStore } = this.world;
     if (ring?.partitions.every(({ epoch, attempt }) => epoch === attempt && epoch > 0) !== true) return false;
-    if (ringStore.isSetBack || nodes.some(({ olderTwin }) => olderTwin !== null)) return false;
-    if (this.world.hasDamagedTable) return false;
+    if (ringStore.isRolledBack || nodes.some(({ olderTwin }) => olderTwin !== null)) return false;
+    if (this.world.hasCorruptTable) return false;
     const isOlder = random.chance(0.5) && nodes.every((node) => this.isNoticeable(node));
     const voters = random.pick(ring.partitions).voters.map(({ id }) => id);
     const hit = isOlder
@@ -72,7 +72,7 @@ export class Disaster {
       : nodes.filter(({ id }) => voters.slice(0, random.integer(2, 3)).includes(id));
     if (!isOlder && random.chance(0.5)) {
       this.world.coverage.count('data loss confirmed');
-      this.givenUp.begin(nodes.filter(({ id }) => voters.includes(id)));
+      this.abandonedDisks.begin(nodes.filter(({ id }) => voters.includes(id)));
       return true;
     }
     this.world.coverage.count(
@@ -93,7 +93,7 @@ export class Disaster {
     const kept = this.images.get(node);
     if (kept?.storeId !== storeId) return false;
     const isKnown = this.world.controllers.every(
-      ({ run }) => run !== null && (run.toldPositions.get(storeId) ?? 0) > kept.position,
+      ({ run }) => run !== null && (run.reportedPositions.get(storeId) ?? 0) > kept.position,
     );
     return kept.position === position || isKnown;
   }
@@ -109,14 +109,14 @@ export class Disaster {
 
   /** Simulates the administrator, who polls the status and confirms data loss after a short delay. */
   watch(random: Random): void {
-    this.later(lookEveryMs, () => {
+    this.later(pollIntervalMs, () => {
       const run = this.world.controllers[0]?.run ?? null;
       const status = run?.controller.status();
       const code = status?.unconfirmedDataLoss?.token ?? '';
       if (code !== '') this.later(random.between(0, 1_000), () => this.give(code));
       const isStuck = code === '' && (status?.partitions.withoutQuorum ?? 0) > 0;
-      this.stuckMs = isStuck ? this.stuckMs + lookEveryMs : 0;
-      if (run !== null && this.stuckMs >= patienceMs) this.deleteOlderDisk(run.doubted);
+      this.stuckMs = isStuck ? this.stuckMs + pollIntervalMs : 0;
+      if (run !== null && this.stuckMs >= timeoutMs) this.deleteStaleDisk(run.distrusted);
       this.watch(random);
     });
   }
@@ -124,8 +124,8 @@ export class Disaster {
   /**
    * Wipes a stale disk. No confirmation token is offered while available partitions would have to trust it.
    */
-  private deleteOlderDisk(doubted: ReadonlySet<string>): void {
-    const node = this.world.nodes.find(({ disk }) => doubted.has(disk.engine.storeId));
+  private deleteStaleDisk(distrusted: ReadonlySet<string>): void {
+    const node = this.world.nodes.find(({ disk }) => distrusted.has(disk.engine.storeId));
     if (node === undefined) return;
     this.stuckMs = 0;
     node.stop('power');
@@ -151,11 +151,11 @@ export class Disaster {
         );
       // A stale store that was due for quarantine is now the latest replica.
       if (isDataLossConfirmed(record))
-        for (const { storeId } of record.voters) this.world.olderStores.delete(storeId);
-      if (known === undefined || !isBegunAnew(known, record)) continue;
+        for (const { storeId } of record.voters) this.world.staleStores.delete(storeId);
+      if (known === undefined || !isRecreated(known, record)) continue;
       this.acceptedEpochs.set(partition, record.epoch);
       for (const client of this.world.clients) client.forgetWritten();
-      this.givenUp.comeBack();
+      this.abandonedDisks.reconnect();
     }
   }
 
@@ -179,6 +179,6 @@ export class Disaster {
   }
 }
 
-export function isBegunAnew(before: PartitionRecord, after: PartitionRecord): boolean {
+export function isRecreated(before: PartitionRecord, after: PartitionRecord): boolean {
   return isDataLossConfirmed(before) && after.epoch > 0;
 }

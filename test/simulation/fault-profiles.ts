@@ -5,10 +5,10 @@
 import { safetyRules } from '../../core/safety-rules.js';
 import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
-import { callFaultProfiles } from './workload-fault-profiles.js';
-import { markFaultProfiles } from './backup-fault-profiles.js';
+import { workloadFaultProfiles } from './workload-fault-profiles.js';
+import { backupFaultProfiles } from './backup-fault-profiles.js';
 import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-builders.js';
-import { inUse, type FaultKind, type PlotKind, type Profile } from './profile.js';
+import { inUse, type FaultKind, type TargetedFaultKind, type Profile } from './profile.js';
 
 /** Base settings that expose most mutations quickly: three voters, few partitions and fast clients. */
 function base(profile: Profile): void {
@@ -28,7 +28,7 @@ function base(profile: Profile): void {
 }
 
 /** Delays, duplicates and reorders messages. */
-function unrulyMessages(profile: Profile, lateMs: number): void {
+function unreliableMessages(profile: Profile, lateMs: number): void {
   Object.assign(profile.network, { reorderChance: 0.2, duplicateChance: 0.2, lateMs });
 }
 
@@ -47,7 +47,7 @@ function repeatedWrites(profile: Profile): void {
 }
 
 /** Pauses processes for longer than the cluster retains idempotency keys. */
-function standstills(profile: Profile): void {
+function processPauses(profile: Profile): void {
   repeatedWrites(profile);
   Object.assign(profile.limits, { requestDeadlineMs: 2_000, idempotencyTtlMs: 8_000 });
   profile.awayMs = 10_000;
@@ -70,7 +70,7 @@ function cutOffReaders(profile: Profile): void {
 }
 
 /** Keeps reading from a primary that cannot reach its followers but still holds read leases. */
-function leasedButMute(profile: Profile, plot: PlotKind): void {
+function leasedButSilent(profile: Profile, plot: TargetedFaultKind): void {
   swift(profile);
   longLeases(profile);
   Object.assign(profile, { plot, workers: 3, partitions: 1 });
@@ -79,16 +79,16 @@ function leasedButMute(profile: Profile, plot: PlotKind): void {
 }
 
 /** Loses or rolls back the persisted ring while only one worker knows the new voters. */
-function unheardRing(profile: Profile): void {
+function unreceivedRing(profile: Profile): void {
   swift(profile);
   profile.network.jitterMs = 20;
   profile.limits.replacementDelayMs = 2_500;
-  Object.assign(profile, { plot: 'unheardRing', workers: 4, awayMs: 1_500 });
+  Object.assign(profile, { plot: 'unreceivedRing', workers: 4, awayMs: 1_500 });
   faults(profile, { ringLost: 1, drain: 4, kill: 2 }, 700);
 }
 
 /** Rolls disks back while other workers are down, so that few replicas can detect it. */
-function olderDisks(profile: Profile): void {
+function staleDisks(profile: Profile): void {
   profile.clients.keys = 3;
   Object.assign(profile, { workers: 3, awayMs: 1_500 });
   faults(profile, { olderImage: 6, kill: 4, killSeveral: 2 }, 300);
@@ -116,8 +116,8 @@ const disagreement: Partial<Record<FaultKind, number>> = {
 };
 
 const byRule: Partial<Record<MutationName, FaultProfile>> = {
-  ...callFaultProfiles,
-  ...markFaultProfiles,
+  ...workloadFaultProfiles,
+  ...backupFaultProfiles,
   // Two controllers compete for the same epoch, and many of their swaps time out.
   'epoch-allocation-confirmed': (profile) => {
     swift(profile);
@@ -137,8 +137,8 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.clients.keys = 3;
     faults(profile, { kill: 3 }, 700);
   },
-  'ring-recovery-checks-promises': unheardRing,
-  'ring-recovery-checks-synced-epochs': unheardRing,
+  'ring-recovery-checks-promises': unreceivedRing,
+  'ring-recovery-checks-synced-epochs': unreceivedRing,
   'data-loss-needs-token': (profile, random) => {
     profile.losesMost = random.chance(0.5);
     profile.workers = 4;
@@ -166,7 +166,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   },
   'discarded-log-has-no-vote': (profile) => {
     Object.assign(profile, { awayMs: 1_500, partitions: 8, controllers: 1 });
-    faults(profile, { damageLog: 3, kill: 4 }, 400);
+    faults(profile, { corruptLog: 3, kill: 4 }, 400);
   },
   'fence-store-ids': (profile) => {
     Object.assign(profile, { workers: 3, awayMs: 3_000 });
@@ -188,12 +188,12 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     faults(profile, { kill: 3, drain: 2, powerLoss: 2 }, 400);
   },
   'reject-below-promise': (profile) => {
-    unrulyMessages(profile, 400);
+    unreliableMessages(profile, 400);
     profile.slowLinkChance = 0.25;
     faults(profile, { pause: 4, diskFull: 1, leave: 2, partial: 3, isolate: 2, oneWay: 2, kill: 1 }, 400);
   },
   'no-truncation-in-synced-epoch': (profile) => {
-    unrulyMessages(profile, 1_500);
+    unreliableMessages(profile, 1_500);
     faults(profile, { kill: 3, breakStream: 3, partial: 2, wipe: 1, damage: 1 }, 300);
     profile.limits.maxLogBytesPerPartition = 4_096;
   },
@@ -257,7 +257,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     faults(profile, { kill: 5, powerLoss: 2 }, 400);
   },
   'delete-at-promise': (profile) => {
-    unrulyMessages(profile, 1_500);
+    unreliableMessages(profile, 1_500);
     profile.network.lossChance = 0.1;
     profile.workers = 4;
     profile.limits.replacementDelayMs = 2_500;
@@ -294,7 +294,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     profile.awayMs = 50;
   },
   // The primary appends writes that never reach a follower, and its successor discards them.
-  'committed-reads': (profile) => leasedButMute(profile, 'longTail'),
+  'committed-reads': (profile) => leasedButSilent(profile, 'longTail'),
   'idempotency-before-precondition': (profile) => {
     profile.clients.requestIdChance = 1;
     profile.clients.unconditionalPart = 0.4;
@@ -315,43 +315,43 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   },
   // With a single worker, a pause stops the whole cluster.
   'log-time-excludes-pauses': (profile) => {
-    standstills(profile);
+    processPauses(profile);
     Object.assign(profile, { replicationFactor: 1, workers: 1 });
   },
-  'no-writes-after-long-pause': standstills,
+  'no-writes-after-long-pause': processPauses,
   'divergence-two-sided': (profile) => {
     slowDisks(profile);
     faults(profile, { ...disagreement, kill: 4 }, 300);
   },
   'policy-version-monotonic': (profile) => {
-    unrulyMessages(profile, 1_500);
+    unreliableMessages(profile, 1_500);
     Object.assign(profile, { changesAccess: true, controllers: 2 });
     faults(profile, { kill: 3, partial: 2 }, 500);
   },
   'epoch-in-range': hostilePeers,
   'non-members-rejected': hostilePeers,
   'stale-fence-rejected': (profile) => {
-    unrulyMessages(profile, 1_500);
+    unreliableMessages(profile, 1_500);
     profile.controllers = 2;
     faults(profile, { killController: 3, partial: 2, oneWay: 2, kill: 2, isolate: 2 }, 300);
   },
   // The last grants arrive late. A longer lease would end with the connection, before the successor serves.
   'grant-echoes-send-time': (profile) => {
-    leasedButMute(profile, 'mutePrimary');
+    leasedButSilent(profile, 'mutePrimary');
     profile.limits.readLeaseDurationMs = 1_500;
   },
   'fresh-confirmation': cutOffReaders,
   'lease-for-reads': cutOffReaders,
-  'no-vote-until-verified': olderDisks,
-  'stale-disk-has-no-vote': olderDisks,
-  'committed-never-truncated': olderDisks,
+  'no-vote-until-verified': staleDisks,
+  'stale-disk-has-no-vote': staleDisks,
+  'committed-never-truncated': staleDisks,
   'discard-needs-quorum': (profile) => {
-    olderDisks(profile);
+    staleDisks(profile);
     profile.workers = 4;
     faults(profile, { olderImage: 4, clonedDisk: 2, kill: 4, killSeveral: 3, drain: 3 }, 300);
   },
   'vote-needs-known-deployment': (profile) => {
-    olderDisks(profile);
+    staleDisks(profile);
     faults(profile, { clonedDisk: 5, kill: 4, killSeveral: 1 }, 400);
   },
   'store-matches-worker': (profile) => {
@@ -360,7 +360,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     faults(profile, { swapDisks: 5, kill: 2 }, 500);
   },
   'delete-needs-command': (profile) => {
-    unrulyMessages(profile, 1_500);
+    unreliableMessages(profile, 1_500);
     profile.workers = 4;
     profile.limits.replacementDelayMs = 2_500;
     faults(profile, { drain: 5, swapDisks: 2, slowLink: 2, olderImage: 2, kill: 2 }, 300);

@@ -9,7 +9,7 @@ import type { Random } from './random.js';
 import type { WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
-const stranger = 'x';
+const nonMember = 'x';
 const impossible = Number.MAX_SAFE_INTEGER;
 const ahead = 1_000;
 const staysMs = 200;
@@ -20,13 +20,13 @@ export class HostilePeer {
     private readonly random: Random,
   ) {}
 
-  strike(run: WorkerRun | null): void {
+  inject(run: WorkerRun | null): void {
     const ring = run?.worker.ring() ?? null;
     if (run === null || ring === null || !run.process.alive || run.process.paused) return;
     this.world.coverage.count('malicious peer');
     const attack = this.random.integer(1, 4);
-    if (attack === 1) this.orderImpossibleFence(run, ring);
-    else if (attack === 2) this.tellOfImpossibleEpoch(run);
+    if (attack === 1) this.sendOutOfRangeFence(run, ring);
+    else if (attack === 2) this.sendOutOfRangeEpoch(run);
     else if (attack === 3) this.leadAsMember(run, ring);
     else this.visit(run, ring);
   }
@@ -47,41 +47,41 @@ export class HostilePeer {
       seq: (replica?.log.lastSeq ?? 0) + ahead,
     };
     const distrustReason = 'its disk is stale';
-    const words: PeerMessage[] = [
+    const args: PeerMessage[] = [
       { type: 'ring', payload: encodeRing(forged(ring, epoch)) },
       { type: 'remembered', ...newer },
       { type: 'compared', storeId, runId: run.identity.runId, distrustReason },
       { type: 'lostEntries', ...beyond },
       emptyAppend(partition, epoch),
     ];
-    const word = this.random.pick(words);
-    const say = (messages: PeerMessage[]) =>
-      run.process.enter(() => run.worker.peerMessages(stranger, messages));
+    const word = this.random.pick(args);
+    const send = (messages: PeerMessage[]) =>
+      run.process.enter(() => run.worker.peerMessages(nonMember, messages));
     run.process.enter(() => {
-      run.worker.peerConnected({ id: stranger, storeId: 's', bootCount: 1, runId: this.world.newRunId() });
+      run.worker.peerConnected({ id: nonMember, storeId: 's', bootCount: 1, runId: this.world.newRunId() });
     });
-    say([word]);
+    send([word]);
     scheduler.schedule(staysMs, 'malicious peer', () => {
       if (!run.process.alive) return;
       // A worker that obeyed has reported its log by now. Tell it to truncate that log.
       const epochStarts = [{ epoch, firstSeq: 1 }];
       const positions = { cutTo: 0, previousSeq: 0, snapshotNumber: 0 };
-      say([{ type: 'sync', partition, epoch, ...positions, entries: [], last: true, epochStarts }]);
-      run.process.enter(() => run.worker.peerDisconnected(stranger));
+      send([{ type: 'sync', partition, epoch, ...positions, entries: [], last: true, epochStarts }]);
+      run.process.enter(() => run.worker.peerDisconnected(nonMember));
     });
   }
 
-  private orderImpossibleFence(run: WorkerRun, { partitions }: RingRecord): void {
+  private sendOutOfRangeFence(run: WorkerRun, { partitions }: RingRecord): void {
     run.process.enter(() => {
-      run.worker.controllerConnected(stranger, this.world.controllerRunId);
-      run.worker.controllerRequest(stranger, {
+      run.worker.controllerConnected(nonMember, this.world.controllerRunId);
+      run.worker.controllerRequest(nonMember, {
         type: 'fence',
         requestId: 1,
         ringVersion: impossible,
         epoch: impossible,
         partitions: [...partitions.keys()],
       });
-      run.worker.controllerDisconnected(stranger);
+      run.worker.controllerDisconnected(nonMember);
     });
   }
 
@@ -91,7 +91,7 @@ export class HostilePeer {
     run.process.enter(() => run.worker.peerMessages(member, [message]));
   }
 
-  private tellOfImpossibleEpoch({ name, identity: { storeId } }: WorkerRun): void {
+  private sendOutOfRangeEpoch({ name, identity: { storeId } }: WorkerRun): void {
     const controller = this.world.controllers[0]?.run ?? null;
     const report = { type: 'ringReply', requestId: 0, storeId, highestEpoch: impossible } as const;
     controller?.process.enter(() => {

@@ -28,7 +28,7 @@ export function chooseQuery(random: Random): RangeQuery {
 }
 
 /** Returns the reads that a page implies. `keys` is the number of keys in use, starting at `k1`. */
-export function readsIn(
+export function impliedReads(
   { range, isReverse }: RangeQuery,
   { rows, next }: RangeChunk,
   keys: number,

@@ -26,8 +26,8 @@ interface ArchivedEntry extends Version {
 const childMs = 5;
 const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
 
-export class ArchivedLog {
-  private readonly marks: RestorePoint[] = [];
+export class SimulatedLogArchive {
+  private readonly restorePoints: RestorePoint[] = [];
   /** The archived entries, by file name. */
   private readonly files = new Map<string, readonly ArchivedEntry[]>();
 
@@ -37,7 +37,7 @@ export class ArchivedLog {
    * The log archive settings, or null if disabled. Seeds with a restore or accepted data loss disable it,
    * because those reuse log positions.
    */
-  get wish(): LogArchiveSpec | null {
+  get spec(): LogArchiveSpec | null {
     const { logEveryMs, restoresAll, losesMost } = this.world.profile;
     if (logEveryMs === 0 || restoresAll || losesMost) return null;
     return { target: { folder: 'archive' }, everyMs: logEveryMs, keepMs: 1 };
@@ -47,7 +47,7 @@ export class ArchivedLog {
     const repeat = (everyMs: number, act: () => void) => repeated(run.process, everyMs, act);
     const host = new LogArchiveSupervisor({
       ...{ worker: run.name, replicas: () => run.worker, report, logger, repeat },
-      startChild: (told) => new SimulatedChild(this, run.process, told),
+      startChild: (onReport) => new SimulatedChild(this, run.process, onReport),
     });
     return {
       handleCommand: () => undefined,
@@ -62,18 +62,22 @@ export class ArchivedLog {
     return name;
   }
 
-  get newest(): RestorePoint | undefined {
-    return this.marks.at(-1);
+  get latest(): RestorePoint | undefined {
+    return this.restorePoints.at(-1);
   }
 
-  write(mark: RestorePoint): void {
-    this.world.coverage.count(mark.number > mark.first ? 'restore point written' : 'log archive restarted');
-    this.marks.push(mark);
-    const own = this.marks.filter(({ number }) => number >= mark.first && number <= mark.number);
+  write(restorePoint: RestorePoint): void {
+    this.world.coverage.count(
+      restorePoint.number > restorePoint.first ? 'restore point written' : 'log archive restarted',
+    );
+    this.restorePoints.push(restorePoint);
+    const own = this.restorePoints.filter(
+      ({ number }) => number >= restorePoint.first && number <= restorePoint.number,
+    );
     const names = new Set(own.flatMap(({ files }) => files.map(({ name }) => name)));
-    const found = mark.partitions.map(() => new Set<number>());
+    const found = restorePoint.partitions.map(() => new Set<number>());
     for (const { partition, epoch, seq } of [...names].flatMap((name) => this.files.get(name) ?? [])) {
-      const [, markedSeq = 0] = mark.partitions[partition] ?? [];
+      const [, markedSeq = 0] = restorePoint.partitions[partition] ?? [];
       if (seq <= markedSeq && !this.world.invariants.isCommitted(partition, { epoch, seq }))
         throw new SimulationFailure(
           'log archive',
@@ -81,7 +85,7 @@ export class ArchivedLog {
         );
       found[partition]?.add(seq);
     }
-    for (const [partition, [, markedSeq, sinceSeq]] of mark.partitions.entries())
+    for (const [partition, [, markedSeq, sinceSeq]] of restorePoint.partitions.entries())
       for (let seq = sinceSeq + 1; seq <= markedSeq; seq += 1)
         if (found[partition]?.has(seq) !== true)
           throw new SimulationFailure('log archive', `entry ${seq} of partition ${partition} is missing`);
@@ -107,9 +111,9 @@ class SimulatedChild {
   private isOver = false;
 
   constructor(
-    private readonly log: ArchivedLog,
+    private readonly log: SimulatedLogArchive,
     private readonly process: SimulatedProcess,
-    private readonly told: (message: LogArchiverReport) => void,
+    private readonly output: (message: LogArchiverReport) => void,
   ) {}
 
   send(message: LogArchiverCommand): void {
@@ -123,7 +127,7 @@ class SimulatedChild {
   }
 
   private report(report: LogArchiveReport): void {
-    this.told({ type: 'report', report });
+    this.output({ type: 'report', report });
   }
 
   private take(message: LogArchiverCommand): void {
@@ -135,7 +139,7 @@ class SimulatedChild {
       case 'entries':
         for (const { partition, entries } of unpackGroups(new Uint8Array(message.packed).buffer))
           for (const { epoch, seq } of entries) this.entries.push({ partition, epoch, seq });
-        return this.told({ type: 'taken', bytes: message.packed.length });
+        return this.output({ type: 'taken', bytes: message.packed.length });
       case 'seal':
         return this.endFile();
       case 'gather':
@@ -147,7 +151,7 @@ class SimulatedChild {
         return this.report({ type: 'marked', run, number, reason: '' });
       }
       case 'findLatest':
-        return this.look();
+        return this.poll();
     }
   }
 
@@ -160,20 +164,20 @@ class SimulatedChild {
     this.report({ type: 'stored', run, name, ...about, ranges: rangesOf(entries) });
   }
 
-  private look(): void {
+  private poll(): void {
     const { run } = this;
-    const { newest } = this.log;
-    const partitions = newest?.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) ?? [];
-    const told = newest === undefined ? null : { ...newest, partitions };
-    this.report({ type: 'latest', run, reason: '', number: newest?.number ?? 0, newest: told });
+    const { latest } = this.log;
+    const partitions = latest?.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) ?? [];
+    const report = latest === undefined ? null : { ...latest, partitions };
+    this.report({ type: 'latest', run, reason: '', number: latest?.number ?? 0, newest: report });
   }
 }
 
 function rangesOf(entries: readonly ArchivedEntry[]): Ranges {
   const ranges: Ranges = [];
   for (const { partition, seq } of entries) {
-    const newest = ranges.findLast((range) => range.partition === partition);
-    if (newest?.throughSeq === seq - 1) newest.throughSeq = seq;
+    const latest = ranges.findLast((range) => range.partition === partition);
+    if (latest?.throughSeq === seq - 1) latest.throughSeq = seq;
     else ranges.push({ partition, afterSeq: seq - 1, throughSeq: seq });
   }
   return ranges;

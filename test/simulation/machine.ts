@@ -18,7 +18,7 @@ export interface ClockProfile {
 }
 
 /** The extent of a pause: only the process, also the monotonic clock, or also both clocks. */
-export type Standstill = 'process' | 'monotonic' | 'bothClocks';
+export type PauseKind = 'process' | 'monotonic' | 'bothClocks';
 
 export class Machine {
   /** The speed of the clocks relative to true time. */
@@ -63,15 +63,15 @@ export class Machine {
   /** Resumes the host. A wall clock that was stopped stays behind until it is corrected, if ever. */
   wakeUp(): void {
     if (this.suspendedAt === null) return;
-    const stoodMs = this.scheduler.now - this.suspendedAt;
-    this.stolenMs += stoodMs;
+    const stalledMs = this.scheduler.now - this.suspendedAt;
+    this.stolenMs += stalledMs;
     this.suspendedAt = null;
     if (!this.wallStopped) return;
     this.wallStopped = false;
-    this.wallOffset -= stoodMs * this.rate;
+    this.wallOffset -= stalledMs * this.rate;
     if (this.random.chance(0.5)) return;
     const setAfterMs = this.random.pick([50, 1_000, 5_000]);
-    this.scheduler.schedule(setAfterMs, 'wall clock set', () => this.jumpWall(stoodMs));
+    this.scheduler.schedule(setAfterMs, 'wall clock set', () => this.jumpWall(stalledMs));
   }
 }
 
@@ -141,10 +141,10 @@ export class SimulatedProcess {
   }
 
   /** Pauses the process, as SIGSTOP does, or suspends the whole host. */
-  pause(durationMs: number, standstill: Standstill): void {
+  pause(durationMs: number, pauseKind: PauseKind): void {
     if (!this.alive) return;
     this.pausedUntil = Math.max(this.pausedUntil, this.scheduler.now + durationMs);
-    if (standstill !== 'process') this.machine.suspend(standstill === 'bothClocks');
+    if (pauseKind !== 'process') this.machine.suspend(pauseKind === 'bothClocks');
     this.scheduler.schedule(durationMs, 'resume', () => {
       if (this.scheduler.now >= this.pausedUntil) this.resume();
     });

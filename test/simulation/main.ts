@@ -6,7 +6,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { runJob } from './batch.js';
 import { branches, coverageSeedsMin, faults } from './coverage.js';
-import { findMutations, nameOf, type Mutation } from './mutations.js';
+import { findMutations, mutationName, type Mutation } from './mutations.js';
 import { failuresShownMax, runJobs } from './progress.js';
 import { distinctFaultProfiles } from './fault-profiles.js';
 import {
@@ -43,7 +43,7 @@ function parseCount(text: string): number {
 /** Returns the mutations whose name contains `text`. */
 function mutationsNamed(text: string): Mutation[] {
   const mutations = findMutations();
-  const found = mutations.filter((mutation) => nameOf(mutation).includes(text));
+  const found = mutations.filter((mutation) => mutationName(mutation).includes(text));
   if (found.length > 0) return found;
   const rules = new Set(mutations.map(({ rule }) => rule));
   return program.error(`No mutation matches '${text}'. Known rules: ${[...rules].join(', ')}`);
@@ -81,7 +81,7 @@ async function runFaultProfiles(options: Options): Promise<boolean> {
   const jobs = distinctFaultProfiles().flatMap((rule) =>
     Array.from({ length: seeds }, (_, index) => ({
       seed: from + index,
-      mutation: { rule, place: null },
+      mutation: { rule, site: null },
       isApplied: false,
     })),
   );
@@ -107,20 +107,20 @@ async function runMutations(options: Options): Promise<boolean> {
   const { rule = '', everywhere, workers, seeds = searchSeedsMax } = options;
   const selected = mutationsNamed(rule).filter((mutation) => !everywhere || disablesEverywhere(mutation));
   const searched = selected.filter((mutation) => skipReason(mutation) === null || selected.length === 1);
-  const width = Math.max(...selected.map((mutation) => nameOf(mutation).length));
+  const width = Math.max(...selected.map((mutation) => mutationName(mutation).length));
   const printRow = (name: string, text: string) => console.log(`${name.padEnd(width)}  ${text}`);
   printRow('mutation', ' seed  detected by');
   const outcomes = await searchMutations(searched, workers, seeds, (outcome) => {
-    printRow(nameOf(outcome.mutation), describeOutcome(outcome));
+    printRow(mutationName(outcome.mutation), describeOutcome(outcome));
     if (options.recordSeeds) recordSeed(outcome);
   });
   for (const mutation of selected) {
     const reason = skipReason(mutation);
-    if (reason !== null) printRow(nameOf(mutation), `    -  ${reason}`);
+    if (reason !== null) printRow(mutationName(mutation), `    -  ${reason}`);
   }
   const failures = outcomes.flatMap((outcome) => {
     const failure = searchFailure(outcome);
-    return failure === null ? [] : [`FAILED mutation ${nameOf(outcome.mutation)}: ${failure}`];
+    return failure === null ? [] : [`FAILED mutation ${mutationName(outcome.mutation)}: ${failure}`];
   });
   for (const line of failures) console.log(line);
   console.log(`${outcomes.length - failures.length} passed, ${failures.length} failed`);

@@ -17,7 +17,7 @@ export const searchSeedsMax = 2_000;
  * Seed limit when a rule is disabled at only one of several sites, where the others usually mask the
  * mutation.
  */
-const placeSeedsMax = 40;
+const siteSeedsMax = 40;
 
 /** Rules whose mutation the simulation cannot reach or observe, mapped to the test that covers them. */
 const coveredElsewhere: Partial<Record<MutationName, string>> = {
@@ -69,8 +69,8 @@ export function skipReason(mutation: Mutation): string | null {
 }
 
 /** Returns whether the mutation disables its rule at every enforcement site. */
-export function disablesEverywhere({ place, rule }: Mutation): boolean {
-  return place === null || findMutations().filter((mutation) => mutation.rule === rule).length === 1;
+export function disablesEverywhere({ site, rule }: Mutation): boolean {
+  return site === null || findMutations().filter((mutation) => mutation.rule === rule).length === 1;
 }
 
 export interface SearchOutcome {
@@ -147,7 +147,7 @@ export async function searchMutations(
 ): Promise<SearchOutcome[]> {
   const recorded = recordedSeeds();
   const searches = mutations.map((mutation) => {
-    const limit = disablesEverywhere(mutation) ? seedsMax : Math.min(seedsMax, placeSeedsMax);
+    const limit = disablesEverywhere(mutation) ? seedsMax : Math.min(seedsMax, siteSeedsMax);
     return new MutationSearch(mutation, seedOrder(recorded[mutation.rule], limit));
   });
   const next = () => {

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isRuleEnabled, safetyRules, type SafetyRuleName } from '../../core/safety-rules.js';
 
-export interface Place {
+export interface MutationSite {
   rule: SafetyRuleName;
   /** The calling file and function, with a number if the function has several calls for the rule. */
   name: string;
@@ -31,43 +31,43 @@ const landmark = new RegExp(
   'gm',
 );
 
-export function findPlaces(): Place[] {
+export function findSites(): MutationSite[] {
   const files = readdirSync(compiled, { recursive: true, encoding: 'utf8' });
   return files
     .map((file) => file.split(path.sep).join('/'))
     .filter((file) => file.endsWith('.js') && !/^(test|client)\//.test(file))
     .sort()
-    .flatMap((file) => placesIn(file, readFileSync(path.join(compiled, file), 'utf8')));
+    .flatMap((file) => parseSites(file, readFileSync(path.join(compiled, file), 'utf8')));
 }
 
 /** Exported for its test. */
-export function placesIn(file: string, text: string): Place[] {
-  const places: Place[] = [];
-  const asked = new Map<string, number>();
+export function parseSites(file: string, text: string): MutationSite[] {
+  const sites: MutationSite[] = [];
+  const counts = new Map<string, number>();
   let within = '';
   for (const match of text.matchAll(landmark)) {
     const [, plain, method, rule] = match;
     within = plain ?? method ?? within;
     if (rule === undefined || !(rule in safetyRules)) continue;
     const plainName = `${file.slice(0, -'.js'.length)} ${within}`;
-    const count = (asked.get(`${rule} ${plainName}`) ?? 0) + 1;
-    asked.set(`${rule} ${plainName}`, count);
+    const count = (counts.get(`${rule} ${plainName}`) ?? 0) + 1;
+    counts.set(`${rule} ${plainName}`, count);
     const before = text.slice(0, match.index);
     const line = before.split('\n').length;
     const column = match.index - before.lastIndexOf('\n');
-    places.push({
+    sites.push({
       rule: rule as SafetyRuleName,
       name: count === 1 ? plainName : `${plainName} ${count}`,
       position: `${file}:${line}:${column}`,
     });
   }
-  return places;
+  return sites;
 }
 
 /**
  * Returns a predicate for `disableRule` that tests whether this site is the caller. Valid only inside `isRuleEnabled`.
  */
-export function asksAt({ position }: Place): () => boolean {
+export function isCalledFrom({ position }: MutationSite): () => boolean {
   return () => {
     const { stackTraceLimit } = Error;
     const prepareStackTrace: unknown = Reflect.get(Error, 'prepareStackTrace');

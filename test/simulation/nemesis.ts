@@ -6,14 +6,14 @@
 import { mayLose } from './tolerated-loss.js';
 import { present } from './present.js';
 import type { PartitionRecord } from '../../core/ring/ring-record.js';
-import { DiskMixUps } from './wrong-disks.js';
+import { WrongDisks } from './wrong-disks.js';
 import { HostilePeer } from './hostile-peer.js';
 import { NetworkFaults } from './network-faults.js';
-import { Plot } from './targeted-faults.js';
+import { TargetedFaults } from './targeted-faults.js';
 import type { FaultKind } from './profile.js';
 import type { Random } from './random.js';
 import { RingLoss } from './ring-loss.js';
-import type { KeptDisk } from './storage/storage-engine.js';
+import type { DiskSnapshot } from './storage/storage-engine.js';
 import type { WorkerNode, WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
@@ -21,13 +21,13 @@ export class Nemesis {
   active = false;
   private resting = false;
   private readonly leaving = new Set<WorkerRun>();
-  private readonly images = new Map<WorkerNode, KeptDisk>();
+  private readonly images = new Map<WorkerNode, DiskSnapshot>();
   /** Callbacks that end the currently active faults. */
   private readonly ends = new Set<() => void>();
   private readonly kinds: FaultKind[];
   private readonly places: string[];
-  private readonly plot: Plot;
-  private readonly mixUps: DiskMixUps;
+  private readonly plot: TargetedFaults;
+  private readonly wrongDisks: WrongDisks;
   private readonly networkFaults: NetworkFaults;
   private readonly ringLoss: RingLoss;
   private readonly hostilePeer: HostilePeer;
@@ -37,13 +37,13 @@ export class Nemesis {
     private readonly random: Random,
   ) {
     this.kinds = Object.keys(world.profile.faultWeights) as FaultKind[];
-    this.plot = new Plot(world, (node) => this.twin(node));
-    this.mixUps = new DiskMixUps(world, random);
+    this.plot = new TargetedFaults(world, (node) => this.twin(node));
+    this.wrongDisks = new WrongDisks(world, random);
     this.ringLoss = new RingLoss(world, random, this);
     this.hostilePeer = new HostilePeer(world, random.fork('hostile peer'));
     this.places = [...world.nodes, ...world.controllers].map(({ id }) => id);
     this.networkFaults = new NetworkFaults(world, random, this.places, {
-      later: (run) => this.later(this.away(), run),
+      later: (run) => this.later(this.offline(), run),
       cutOff: (place) => this.freezeSoon(world.node(place)?.run ?? null),
     });
   }
@@ -78,7 +78,7 @@ export class Nemesis {
 
   stop(): void {
     this.active = false;
-    this.mixUps.putRight();
+    this.wrongDisks.undoSwap();
     this.plot.setActive(false);
     // A worker that is shutting down must exit before it can rejoin.
     for (const run of this.leaving) if (run.node.run === run) this.kill(run.node, 50);
@@ -93,7 +93,7 @@ export class Nemesis {
       if (!this.active) return;
       if (!this.resting) {
         this.keepImage();
-        this.strike(this.choose());
+        this.inject(this.choose());
       }
       this.scheduleNext();
     });
@@ -111,7 +111,7 @@ export class Nemesis {
   }
 
   /** Injects one fault now. Does nothing if the fault is not currently possible. */
-  strike(kind: FaultKind): void {
+  inject(kind: FaultKind): void {
     if (this.world.scheduler.tracing) this.world.note('fault', kind);
     const node = this.random.pick(this.world.nodes);
     switch (kind) {
@@ -142,7 +142,7 @@ export class Nemesis {
       case 'partial':
       case 'slowLink':
       case 'breakStream':
-        return this.networkFaults.strike(kind);
+        return this.networkFaults.inject(kind);
       case 'twin':
         return this.twin(this.primaryNode() ?? node);
       case 'diskFull':
@@ -153,22 +153,22 @@ export class Nemesis {
       case 'forgetRun':
         return this.destroy(node, kind);
       case 'olderImage':
-        return this.mayLose(node) ? this.mixUps.olderImage(node) : undefined;
+        return this.mayLose(node) ? this.wrongDisks.staleDisk(node) : undefined;
       case 'clonedDisk':
-        return this.mayLose(node) ? this.mixUps.clonedDisk(node) : undefined;
+        return this.mayLose(node) ? this.wrongDisks.clonedDisk(node) : undefined;
       case 'swapDisks':
-        return this.mixUps.swap(node, this.random.pick(this.world.nodes), this.away());
+        return this.wrongDisks.swap(node, this.random.pick(this.world.nodes), this.offline());
       case 'damage':
         return this.damage(node);
-      case 'damageLog':
-        return this.damageLog(node);
+      case 'corruptLog':
+        return this.corruptLog(node);
       case 'ringOutage':
         this.world.ringStore.setUnreachable(true);
-        return this.later(this.away(), () => this.world.ringStore.setUnreachable(false));
+        return this.later(this.offline(), () => this.world.ringStore.setUnreachable(false));
       case 'ringLost':
-        return this.ringLoss.strike();
+        return this.ringLoss.inject();
       case 'hostilePeer':
-        return this.hostilePeer.strike(node.run);
+        return this.hostilePeer.inject(node.run);
       case 'killController':
         return this.killController();
       case 'drain':
@@ -189,7 +189,7 @@ export class Nemesis {
   }
 
   /** Returns a random outage duration, in milliseconds. */
-  away(): number {
+  offline(): number {
     return 20 - Math.log(1 - this.random.next()) * this.world.profile.awayMs;
   }
 
@@ -199,25 +199,29 @@ export class Nemesis {
     return this.world.node(this.random.pick(ring.partitions).primary.id);
   }
 
-  kill(node: WorkerNode, awayMs = this.away()): void {
+  kill(node: WorkerNode, downtimeMs = this.offline()): void {
     if (node.run === null) return;
     this.count('process killed');
     node.stop('killed');
-    this.world.restartLater(node, awayMs);
+    this.world.restartLater(node, downtimeMs);
   }
 
   private losePower(node: WorkerNode): void {
     if (node.run === null) return;
     this.count('power lost');
     node.stop('power');
-    this.world.restartLater(node, this.away());
+    this.world.restartLater(node, this.offline());
   }
 
   private pause(node: WorkerNode, suspend: boolean): void {
     this.count(suspend ? 'machine suspended' : 'process paused');
     // Short suspensions model a live migration or snapshot of a virtual machine.
     const isShort = suspend && this.random.chance(0.5);
-    const durationMs = isShort ? this.random.between(20, 300) : suspend ? 300 + this.away() : this.away();
+    const durationMs = isShort
+      ? this.random.between(20, 300)
+      : suspend
+        ? 300 + this.offline()
+        : this.offline();
     if (suspend) this.suspend(node.run, durationMs);
     else node.run?.process.pause(durationMs, 'process');
   }
@@ -258,7 +262,7 @@ export class Nemesis {
     engine.restore(node.disk.engine.image());
     this.freezeSoon(node.run);
     node.startTwin(this.world.newDisk(engine));
-    this.later(this.away() + 2_000, () => node.endTwin());
+    this.later(this.offline() + 2_000, () => node.endTwin());
   }
 
   private failDisk(node: WorkerNode, kind: 'diskFull' | 'diskError'): void {
@@ -273,32 +277,32 @@ export class Nemesis {
     const afterMs = watched ? this.random.between(0, 2_000) : 0;
     disk.low = watched;
     if (!watched || this.random.chance(0.5)) this.later(afterMs, () => (disk.full = this.active));
-    this.later(afterMs + this.away(), () => (disk.low = disk.full = false));
+    this.later(afterMs + this.offline(), () => (disk.low = disk.full = false));
   }
 
   private damage(node: WorkerNode): void {
     if (!this.mayLose(node)) return;
-    if (node.disk.engine.damageRow(this.random)) this.count('row corrupted');
+    if (node.disk.engine.corruptRow(this.random)) this.count('row corrupted');
   }
 
   /** Corrupts a log entry while the host is off. The next start detects it. */
-  private damageLog(node: WorkerNode): void {
+  private corruptLog(node: WorkerNode): void {
     if (node.run === null || !this.mayLose(node)) return;
     const { engine } = node.disk;
     node.stop('power');
-    const partition = engine.damageLog(this.random);
+    const partition = engine.corruptLog(this.random);
     if (partition !== null) {
       this.count('log corrupted');
-      this.world.invariants.logDamaged(engine.storeId, partition);
+      this.world.invariants.logCorrupted(engine.storeId, partition);
     }
-    this.world.restartLater(node, this.away());
+    this.world.restartLater(node, this.offline());
   }
 
   private killController(): void {
     const controller = this.random.pick(this.world.controllers);
     this.count('controller killed');
     controller.stop();
-    this.later(this.away(), () => {
+    this.later(this.offline(), () => {
       if (this.active || controller === this.world.controllers[0]) controller.start();
     });
   }
@@ -309,30 +313,30 @@ export class Nemesis {
       if (run === null) return;
       run.process.enter(() => run.worker.leave());
       this.leaving.add(run);
-      return this.later(500 + this.away(), () => {
+      return this.later(500 + this.offline(), () => {
         if (this.active && node.run === run) this.kill(node);
         this.leaving.delete(run);
       });
     }
-    if (this.world.nodes.some(({ wish }) => wish !== 'stay')) return;
+    if (this.world.nodes.some(({ desiredState }) => desiredState !== 'stay')) return;
     this.count('drain');
-    this.world.setWish(node, this.random.pick(['restart', 'remove']));
-    this.later(1_000 + 2 * this.away(), () => this.world.setWish(node, 'stay'));
+    this.world.setDesiredState(node, this.random.pick(['restart', 'remove']));
+    this.later(1_000 + 2 * this.offline(), () => this.world.setDesiredState(node, 'stay'));
   }
 
   /** Discards the disk snapshots, which belong to an abandoned timeline. */
   forgetImages(): void {
-    this.mixUps.forgetImages();
+    this.wrongDisks.forgetImages();
     this.images.clear();
   }
 
   /** Occasionally takes a disk snapshot for a later rollback. */
   private keepImage(): void {
     const { rollBack, forgetRun, olderImage } = this.world.profile.faultWeights;
-    const wanted = rollBack !== undefined || forgetRun !== undefined;
+    const desired = rollBack !== undefined || forgetRun !== undefined;
     const node = this.random.pick(this.world.nodes);
-    if (olderImage !== undefined && this.random.chance(0.3)) this.mixUps.keepImage(node);
-    if (!wanted || node.run === null || !this.random.chance(0.3)) return;
+    if (olderImage !== undefined && this.random.chance(0.3)) this.wrongDisks.keepImage(node);
+    if (!desired || node.run === null || !this.random.chance(0.3)) return;
     const { engine } = node.disk;
     this.images.set(node, { image: engine.image(), storeId: engine.storeId, starts: node.starts });
   }
@@ -345,7 +349,7 @@ export class Nemesis {
       node.stop('power');
       this.world.lostStores.add(engine.storeId);
       engine.wipe();
-      return this.world.restartLater(node, this.away());
+      return this.world.restartLater(node, this.offline());
     }
     const kept = this.images.get(node);
     if (kept?.storeId !== engine.storeId || !this.isKnownToAll(node)) return;
@@ -357,7 +361,7 @@ export class Nemesis {
     this.count(kind === 'rollBack' ? 'disk rolled back' : 'disk rolled back within a boot');
     node.stop('power');
     this.world.lostStores.add(engine.storeId);
-    if (earlierRun) this.world.olderStores.add(engine.storeId);
+    if (earlierRun) this.world.staleStores.add(engine.storeId);
     this.world.invariants.storeRestored(engine.storeId);
     engine.restore(kept.image);
     this.world.restartLater(node, 20);
@@ -369,7 +373,8 @@ export class Nemesis {
   /** Returns whether every other worker is up and has recorded the current boot of `node`. */
   private isKnownToAll(node: WorkerNode): boolean {
     const bootCount = node.run?.identity.bootCount ?? 0;
-    if (!this.world.network.isWhole || !(this.world.ring?.partitions ?? []).every(isSettled)) return false;
+    if (!this.world.network.isFullyConnected || !(this.world.ring?.partitions ?? []).every(isSettled))
+      return false;
     return this.world.nodes.every((other) => {
       if (other === node) return true;
       const { run } = other;
@@ -381,7 +386,7 @@ export class Nemesis {
 
   private mayLose(node: WorkerNode): boolean {
     // While disks are swapped, a worker's name does not determine the data on its disk.
-    return !this.mixUps.isSwapped && mayLose(this.world, node);
+    return !this.wrongDisks.isSwapped && mayLose(this.world, node);
   }
 }
 

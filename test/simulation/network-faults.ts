@@ -18,7 +18,7 @@ export class NetworkFaults {
     private readonly dependencies: Dependencies,
   ) {}
 
-  strike(kind: NetworkFault): void {
+  inject(kind: NetworkFault): void {
     const { network, coverage } = this.world;
     const places = this.random.shuffled(this.places);
     const [one = '', other = ''] = places;

@@ -145,7 +145,7 @@ export class Network {
   }
 
   /** Whether no link is blocked. */
-  get isWhole(): boolean {
+  get isFullyConnected(): boolean {
     return this.blocked.size === 0;
   }
 

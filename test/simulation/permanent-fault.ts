@@ -3,14 +3,14 @@
  * partition is available, requests through unaffected workers succeed, and the replicas of a dead worker are
  * rebuilt if enough workers remain.
  */
-import type { LastingFault } from './profile.js';
+import type { PermanentFault } from './profile.js';
 import type { Random } from './random.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 
 const forEver = 1e9;
 
-export class BrokenPart {
+export class PermanentFaultInjector {
   /** The dead worker, if any. It must not remain a primary, nor a voter if it can be replaced. */
   private readonly lost: WorkerNode | null;
   /** Workers that the fault does not affect. */
@@ -19,15 +19,15 @@ export class BrokenPart {
   constructor(
     private readonly world: World,
     random: Random,
-    private readonly fault: LastingFault,
+    private readonly fault: PermanentFault,
   ) {
     const [one, other] = random.shuffled(world.nodes);
     if (one === undefined || other === undefined)
       throw new Error('a permanent fault requires at least two workers');
     const isLost = fault === 'down' || fault === 'cutOff' || fault === 'frozen';
     this.lost = isLost ? one : null;
-    const harmed = fault === 'parted' || fault === 'deaf' ? [one, other] : [one];
-    this.others = world.nodes.filter((node) => !harmed.includes(node));
+    const affected = fault === 'parted' || fault === 'deaf' ? [one, other] : [one];
+    this.others = world.nodes.filter((node) => !affected.includes(node));
     this.begin(one, other);
   }
 

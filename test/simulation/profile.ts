@@ -35,7 +35,7 @@ export const faultKinds = [
   'clonedDisk',
   'swapDisks',
   'damage',
-  'damageLog',
+  'corruptLog',
   'ringOutage',
   'ringLost',
   'killController',
@@ -50,11 +50,11 @@ export const faultKinds = [
 export type FaultKind = (typeof faultKinds)[number] | 'forgetRun';
 
 /** Permanent faults. `parted` blocks the link between two workers both ways, and `deaf` one way. */
-export const lastingFaults = ['down', 'cutOff', 'frozen', 'full', 'parted', 'deaf'] as const;
-export type LastingFault = (typeof lastingFaults)[number];
+export const permanentFaults = ['down', 'cutOff', 'frozen', 'full', 'parted', 'deaf'] as const;
+export type PermanentFault = (typeof permanentFaults)[number];
 
-export type PlotKind =
-  'cutOffHolder' | 'lateLeaseRelease' | 'strandedLeader' | 'mutePrimary' | 'unheardRing' | 'longTail';
+export type TargetedFaultKind =
+  'cutOffHolder' | 'lateLeaseRelease' | 'strandedLeader' | 'mutePrimary' | 'unreceivedRing' | 'longTail';
 
 export interface ClientProfile {
   count: number;
@@ -97,8 +97,8 @@ export interface Profile extends ClockProfile {
   changesAccess: boolean;
   /** Whether each worker's wall clock jumps once by several hours. */
   clocksJump: boolean;
-  /** The targeted fault to inject (see `Plot`); null for random faults only. */
-  plot: PlotKind | null;
+  /** The targeted fault to inject (see `TargetedFaults`); null for random faults only. */
+  plot: TargetedFaultKind | null;
   /** Mean time between consistent cuts; 0 for none. */
   markEveryMs: number;
   /** Time between restore points of the log archive; 0 disables the archive. */
@@ -116,7 +116,7 @@ export interface Profile extends ClockProfile {
   /** Whether more disks are lost, once, than the cluster tolerates. */
   losesMost: boolean;
   /** The permanent fault injected after the cluster has recovered from the chaos phase; null for none. */
-  lasting: LastingFault | null;
+  lasting: PermanentFault | null;
   /** Mean time between two faults. */
   faultEveryMs: number;
   /** Mean duration of an outage. */
@@ -171,11 +171,11 @@ const settings = [
 ] as const;
 
 /** Returns randomly scaled settings. Every combination that passes validation must work. */
-export function otherSettings(usual: Limits, random: Random): Limits {
+export function randomizeLimits(defaults: Limits, random: Random): Limits {
   for (;;) {
-    const limits = { ...usual };
+    const limits = { ...defaults };
     for (const name of settings) {
-      limits[name] = Math.ceil(usual[name] * random.pick([0.3, 0.6, 1, 1, 2, 4]));
+      limits[name] = Math.ceil(defaults[name] * random.pick([0.3, 0.6, 1, 1, 2, 4]));
     }
     // The margin covers clock drift, which grows with the lease duration.
     limits.readLeaseMarginMs = Math.ceil(limits.readLeaseDurationMs / 20);
@@ -206,22 +206,22 @@ export const neverSet = 0;
 /** Adds variations for seeds without a fault profile. They would mask or weaken a fault profile's faults. */
 export function addVariety(profile: Profile, random: Random): void {
   if (random.chance(0.4)) {
-    profile.limits = otherSettings(profile.limits, random);
+    profile.limits = randomizeLimits(profile.limits, random);
     profile.network.silentMs = profile.limits.peerIdleTimeoutMs;
     profile.ringStore.timeoutMs = profile.limits.ringUpdateTimeoutMs;
   }
-  profile.limits.historyBytes = random.aside('history').pick([1, 2_000, defaultLimits.historyBytes]);
+  profile.limits.historyBytes = random.derive('history').pick([1, 2_000, defaultLimits.historyBytes]);
   if (random.chance(0.3)) profile.reads = 'quorum';
-  profile.changesAccess = random.aside('access').chance(0.2);
+  profile.changesAccess = random.derive('access').chance(0.2);
   if (profile.faultless) return;
   // Epochs derive from the wall clock. Without one, versions after a restore could repeat earlier ones.
   profile.restoresAll = profile.clockSetAt === inUse && random.chance(0.1);
-  if (profile.restoresAll && random.aside('from a backup').chance(0.5)) fromBackup(profile);
+  if (profile.restoresAll && random.derive('from a backup').chance(0.5)) fromBackup(profile);
   profile.losesMost = !profile.restoresAll && profile.replicationFactor === 3 && random.chance(0.1);
   if (random.chance(0.15)) smallDisks(profile, random);
   profile.clocksJump = random.chance(0.5);
   if (random.chance(0.2)) forgetful(profile.limits, random);
-  if (profile.replicationFactor > 2 && random.chance(0.2)) profile.lasting = random.pick(lastingFaults);
+  if (profile.replicationFactor > 2 && random.chance(0.2)) profile.lasting = random.pick(permanentFaults);
 }
 
 /** Restores from a backup, and disables faults that would amount to a second disaster during the restore. */
@@ -235,7 +235,7 @@ export function fromBackup(profile: Profile): void {
     'clonedDisk',
     'swapDisks',
     'damage',
-    'damageLog',
+    'corruptLog',
   ] as const;
   for (const kind of [...ofDisks, 'ringLost', 'twin', 'wallJump']) Reflect.deleteProperty(faultWeights, kind);
   if (Object.keys(faultWeights).length === 0) faultWeights.kill = 1;
@@ -298,7 +298,7 @@ export function swarmProfile(random: Random): Profile {
           timeoutMs: limits.ringUpdateTimeoutMs,
         },
     clients: clientProfile(random),
-    applications: randomApplications(random.aside('applications')),
+    applications: randomApplications(random.derive('applications')),
     driftMax: faultless ? 0 : 0.004,
     slowLinkChance: 0,
     faultWeights: faultless ? {} : swarmWeights(random),
@@ -311,8 +311,8 @@ export function swarmProfile(random: Random): Profile {
     chaosMs: random.integer(8_000, 14_000),
     faultless,
     clockSetAt,
-    markEveryMs: random.aside('marks').pick([0, 400]),
-    logEveryMs: random.aside('archived log').pick([0, 0, 0, 1_000]),
+    markEveryMs: random.derive('marks').pick([0, 400]),
+    logEveryMs: random.derive('archived log').pick([0, 0, 0, 1_000]),
     restoresAll: false,
     fromBackup: false,
     reads: 'lease',
@@ -331,7 +331,7 @@ function clientProfile(random: Random): ClientProfile {
     valueBytes: random.pick([16, 200, 1_000]),
     requestIdChance: 0.4,
     repeatChance: 0.1,
-    listChance: random.aside('lists').pick([0, 0.04]),
+    listChance: random.derive('lists').pick([0, 0.04]),
     unconditionalPart: 1,
   };
 }
@@ -354,7 +354,7 @@ function swarmWeights(random: Random): Partial<Record<FaultKind, number>> {
   else delete weights.ringLost;
   if (weights.ringLost !== undefined) {
     delete weights.wipe;
-    delete weights.damageLog;
+    delete weights.corruptLog;
     delete weights.rollBack;
     delete weights.olderImage;
     delete weights.clonedDisk;

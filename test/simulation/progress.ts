@@ -1,7 +1,7 @@
 /** Runs a list of seeds with progress output, and prints the replay command for each failure. */
 import { runBatch, type SeedJob } from './batch.js';
 import { Coverage } from './coverage.js';
-import { nameOf } from './mutations.js';
+import { mutationName } from './mutations.js';
 import type { SeedResult } from './run.js';
 
 export interface RunOptions {
@@ -43,7 +43,7 @@ export async function runJobs(
 
 function printFailure({ mutation }: SeedJob, { seed, failure }: SeedResult): void {
   if (failure === null) return;
-  const faultProfile = mutation === null ? '' : ` --rule '${nameOf(mutation)}' --no-mutate`;
+  const faultProfile = mutation === null ? '' : ` --rule '${mutationName(mutation)}' --no-mutate`;
   console.log(`seed ${seed} FAILED ${failure.found}: ${failure.reason}`);
   console.log(`  replay: npm run simulate -- --seed ${seed}${faultProfile} --trace`);
 }

@@ -96,7 +96,7 @@ export class Random {
   }
 
   /** Returns a generator determined only by the seed and `label`, without advancing this one. */
-  aside(label: string): Random {
+  derive(label: string): Random {
     return new Random(this.seed, label);
   }
 }

@@ -8,7 +8,7 @@ import type { World } from './world.js';
  * Describes the first obstacle to recovery, or returns undefined if every partition is fully replicated,
  * available and in sync.
  */
-export function differenceFromWhole(world: World): string | undefined {
+export function findRecoveryObstacle(world: World): string | undefined {
   const { ring, profile } = world;
   if (ring === null) return 'no ring';
   const down = world.nodes.find((node) => node.run === null);
@@ -33,7 +33,7 @@ function partitionDifference(
   let level: string | undefined;
   for (const voter of record.voters) {
     const run = world.node(voter.id)?.run ?? null;
-    if (world.olderStores.has(voter.storeId)) return `${voter.id} has a stale disk`;
+    if (world.staleStores.has(voter.storeId)) return `${voter.id} has a stale disk`;
     if (run?.identity.storeId !== voter.storeId) return `${voter.id} has a different store ID`;
     if (run.node.disk.engine.corruptPartitions().includes(partition))
       return `${voter.id} has a corrupt table`;

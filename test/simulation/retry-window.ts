@@ -7,7 +7,7 @@ import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import { recordIdOf } from '../../node/replica/idempotency-lookup.js';
 import type { World } from './world.js';
 
-const lookEveryMs = 50;
+const pollIntervalMs = 50;
 /** Number of ticks for which a pause still counts as running time. */
 const ticksAwake = 10;
 /** Fraction of the retention period to rely on, allowing for clock drift and coarse sampling. */
@@ -18,10 +18,10 @@ const manyKeys = 5_000;
 interface Request {
   /** The data key that the request writes. */
   key: string;
-  askedAt: number;
+  requestedAt: number;
 }
 
-export class Repeats {
+export class RetryWindow {
   /** Keys that cannot be checked, because a retry was applied again after its idempotency key expired. */
   readonly unchecked = new Set<string>();
   /**
@@ -39,20 +39,20 @@ export class Repeats {
   constructor(private readonly world: World) {}
 
   start(): void {
-    this.world.scheduler.schedule(lookEveryMs, 'clock', () => {
+    this.world.scheduler.schedule(pollIntervalMs, 'clock', () => {
       const { scheduler, nodes, profile } = this.world;
       if (nodes.some(({ run }) => run?.process.silent === false)) this.awakeAt = scheduler.now;
       if (scheduler.now - this.awakeAt <= ticksAwake * profile.limits.tickIntervalMs)
-        this.awakeMs += lookEveryMs;
+        this.awakeMs += pollIntervalMs;
       this.start();
     });
   }
 
-  asked(operation: WriteOperation, key: string): void {
+  recordRequest(operation: WriteOperation, key: string): void {
     const { idempotencyKey } = operation;
     if (idempotencyKey === '' || this.requests.has(idempotencyKey)) return;
     this.idempotencyKeys.set(recordIdOf(operation), idempotencyKey);
-    this.requests.set(idempotencyKey, { key, askedAt: this.awakeMs });
+    this.requests.set(idempotencyKey, { key, requestedAt: this.awakeMs });
   }
 
   /** Called when an attempt of the real client starts, and when it ends. */
@@ -95,8 +95,8 @@ export class Repeats {
   }
 
   private isRemembered(idempotencyKey: string, inMs: number): boolean {
-    const askedAt = this.requests.get(idempotencyKey)?.askedAt ?? this.awakeMs;
-    return this.awakeMs + inMs - askedAt < certainPart * promisedMs(this.world.profile.limits);
+    const requestedAt = this.requests.get(idempotencyKey)?.requestedAt ?? this.awakeMs;
+    return this.awakeMs + inMs - requestedAt < certainPart * promisedMs(this.world.profile.limits);
   }
 }
 

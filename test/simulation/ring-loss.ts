@@ -9,8 +9,8 @@ import type { Random } from './random.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 
-const hearingMs = 60;
-const lookAgainMs = 0.5;
+const receiveWindowMs = 60;
+const recheckMs = 0.5;
 const lateMs = 5_000;
 
 export class RingLoss {
@@ -19,9 +19,9 @@ export class RingLoss {
     private readonly random: Random,
     private readonly nemesis: Nemesis,
   ) {
-    if (world.profile.plot !== 'unheardRing') return;
+    if (world.profile.plot !== 'unreceivedRing') return;
     world.onRing = (before, after) => {
-      if (hasNewVoters(before, after)) this.strikeAfterFirstHearer(hearingMs);
+      if (hasNewVoters(before, after)) this.injectAfterFirstReceiver(receiveWindowMs);
     };
   }
 
@@ -29,39 +29,40 @@ export class RingLoss {
    * Loses the ring when exactly one worker knows the new voters, and restarts that worker long after the
    * others.
    */
-  private strikeAfterFirstHearer(leftMs: number): void {
+  private injectAfterFirstReceiver(leftMs: number): void {
     const { ringStore, controllers, nodes, scheduler } = this.world;
-    if (!this.nemesis.active || ringStore.isSetBack || !this.canBeRebuilt(null)) return;
-    const keepers = nodes.filter((node) => this.isKeeper(node));
-    if (keepers.length === 0 && leftMs > 0) {
-      scheduler.schedule(lookAgainMs, 'plot', () => this.strikeAfterFirstHearer(leftMs - lookAgainMs));
+    if (!this.nemesis.active || ringStore.isRolledBack || !this.canBeRebuilt(null)) return;
+    const holders = nodes.filter((node) => this.holdsLatestRing(node));
+    if (holders.length === 0 && leftMs > 0) {
+      scheduler.schedule(recheckMs, 'plot', () => this.injectAfterFirstReceiver(leftMs - recheckMs));
     }
-    if (keepers.length !== 1) return;
-    this.loseOrSetBack('newest');
+    if (holders.length !== 1) return;
+    this.loseOrRollBack('newest');
     for (const controller of controllers) controller.stop();
-    for (const node of nodes) this.nemesis.kill(node, keepers.includes(node) ? lateMs : 50);
+    for (const node of nodes) this.nemesis.kill(node, holders.includes(node) ? lateMs : 50);
     this.nemesis.later(100, () => controllers[0]?.start());
   }
 
   /** Returns whether the worker has the latest configurations on its disk. */
-  private isKeeper({ run, disk }: WorkerNode): boolean {
-    return run !== null && !disk.isCommitting && this.world.ringStore.isNewest(run.worker.ring());
+  private holdsLatestRing({ run, disk }: WorkerNode): boolean {
+    return run !== null && !disk.isCommitting && this.world.ringStore.isLatest(run.worker.ring());
   }
 
-  strike(): void {
+  inject(): void {
     const { ringStore, controllers, nodes, coverage } = this.world;
-    const keeper = nodes.find((node) => this.isKeeper(node));
-    if (ringStore.isSetBack || keeper === undefined || nodes.some((node) => node.olderTwin !== null)) return;
+    const holder = nodes.find((node) => this.holdsLatestRing(node));
+    if (ringStore.isRolledBack || holder === undefined || nodes.some((node) => node.olderTwin !== null))
+      return;
     if (!this.canBeRebuilt(null)) return;
-    const wiped = this.random.chance(0.3) ? this.random.pick(nodes) : keeper;
+    const wiped = this.random.chance(0.3) ? this.random.pick(nodes) : holder;
     const isCertain = this.canBeRebuilt(wiped);
     const losesDisk =
-      !this.world.hasDamagedTable && wiped !== keeper && (isCertain || this.random.chance(0.5));
+      !this.world.hasCorruptTable && wiped !== holder && (isCertain || this.random.chance(0.5));
     if (losesDisk) {
       this.nemesis.destroy(wiped, 'wipe');
       if (wiped.run === null) coverage.count('ring lost with a disk');
     }
-    const isOlder = this.loseOrSetBack();
+    const isOlder = this.loseOrRollBack();
     // Reconfigurations attempted on a stale ring before it is detected mask the disks' earlier promises.
     if (losesDisk && (isOlder || !isCertain)) {
       coverage.count('ring lost with a possibly required disk');
@@ -70,17 +71,17 @@ export class RingLoss {
     }
     for (const controller of controllers) controller.stop();
     if (this.random.chance(0.3)) this.restartOldestFirst();
-    this.nemesis.later(this.nemesis.away(), () => {
+    this.nemesis.later(this.nemesis.offline(), () => {
       for (const controller of controllers)
         if (this.nemesis.active || controller === controllers[0]) controller.start();
     });
   }
 
   /** Loses or rolls back the ring. Returns true if it was replaced with an older copy. */
-  private loseOrSetBack(which: 'any' | 'newest' = 'any'): boolean {
+  private loseOrRollBack(which: 'any' | 'newest' = 'any'): boolean {
     const { ringStore } = this.world;
     const isOlder =
-      !this.random.chance(0.5) && ringStore.setBack((copy) => this.canBeToldFromNewest(copy), which);
+      !this.random.chance(0.5) && ringStore.rollBack((copy) => this.isDistinguishableFromLatest(copy), which);
     if (!isOlder) ringStore.lose();
     return isOlder;
   }
@@ -95,10 +96,10 @@ export class RingLoss {
     if (ring === null) return false;
     const others = nodes.filter((node) => node !== wiped);
     const stores = others.map(({ disk }) => disk.engine.storeId);
-    const isWhole = ring.partitions.every(({ voters }) =>
+    const isFullyReplicated = ring.partitions.every(({ voters }) =>
       voters.every((voter) => stores.includes(voter.storeId)),
     );
-    if (isWhole) return true;
+    if (isFullyReplicated) return true;
     if (profile.replicationFactor < 2) return false;
     const areKnown = others.every(({ id, disk }) =>
       hostsAnyReplica(ring, { id, storeId: disk.engine.storeId }),
@@ -125,9 +126,9 @@ export class RingLoss {
    * Returns whether `copy` is detectably stale: every fence quorum of each changed partition includes a voter
    * that has promised an epoch unknown to the copy.
    */
-  private canBeToldFromNewest(copy: RingRecord): boolean {
+  private isDistinguishableFromLatest(copy: RingRecord): boolean {
     return copy.partitions.every(({ voters }, partition) => {
-      if (this.world.ringStore.isNewest(copy, partition)) return true;
+      if (this.world.ringStore.isLatest(copy, partition)) return true;
       const unaware = voters.filter(({ id, storeId }) => {
         const engine = this.world.node(id)?.disk.engine;
         const promised = engine?.storeId === storeId ? engine.logView(partition)?.promisedEpoch : undefined;

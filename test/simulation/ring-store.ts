@@ -35,7 +35,7 @@ const backupsMax = 40;
 export class SimulatedRingStore {
   record: RingRecord | null = null;
   /** Whether the document was rolled back and has not been recovered yet. */
-  isSetBack = false;
+  isRolledBack = false;
   private text = '';
   private notes: RingMetadata | null = null;
   /** Earlier versions of the document, oldest first. */
@@ -43,7 +43,7 @@ export class SimulatedRingStore {
   private revision = 0;
   private unreachable = false;
   /** The latest configuration ever stored for each partition. */
-  private newest: PartitionRecord[] = [];
+  private latest: PartitionRecord[] = [];
   /** The range of epochs by which each swap has raised the epoch counter. */
   private readonly allocations: { process: SimulatedProcess; after: number; through: number }[] = [];
 
@@ -65,14 +65,14 @@ export class SimulatedRingStore {
     this.coverage.count('ring lost');
     this.record = null;
     this.notes = null;
-    this.isSetBack = false;
+    this.isRolledBack = false;
     this.revision += 1;
   }
 
   /** Deletes the document and its history, for total cluster loss. */
-  burn(): void {
+  destroyAll(): void {
     this.lose();
-    this.newest = [];
+    this.latest = [];
     this.backups.length = 0;
   }
 
@@ -80,7 +80,7 @@ export class SimulatedRingStore {
    * Replaces the document with a random or the latest older copy that `mayBe` accepts. Returns false if there
    * is none.
    */
-  setBack(mayBe: (copy: RingRecord) => boolean, which: 'any' | 'newest' = 'any'): boolean {
+  rollBack(mayBe: (copy: RingRecord) => boolean, which: 'any' | 'newest' = 'any'): boolean {
     const older = this.backups.filter(
       ({ version, text }) => version < (this.record?.version ?? 0) && mayBe(parseRing(text)),
     );
@@ -90,7 +90,7 @@ export class SimulatedRingStore {
     this.text = text;
     this.notes = notes;
     this.record = parseRing(this.text);
-    this.isSetBack = true;
+    this.isRolledBack = true;
     this.revision += 1;
     return true;
   }
@@ -101,15 +101,15 @@ export class SimulatedRingStore {
 
   /** Returns the position that the document records for a local store, or 0 if it records none. */
   notedPosition(id: string, storeId: string): number {
-    const stores = this.record === null || this.isSetBack ? [] : (this.notes?.stores ?? []);
+    const stores = this.record === null || this.isRolledBack ? [] : (this.notes?.stores ?? []);
     return stores.find((store) => store.id === id && store.storeId === storeId)?.position ?? 0;
   }
 
   /**
    * Returns whether `ring` has the latest configuration of `partition`, or of all partitions if that is null.
    */
-  isNewest(ring: RingRecord | null, partition: number | null = null): boolean {
-    const isKnown = ({ epoch }: PartitionRecord, at: number) => epoch >= (this.newest[at]?.epoch ?? 0);
+  isLatest(ring: RingRecord | null, partition: number | null = null): boolean {
+    const isKnown = ({ epoch }: PartitionRecord, at: number) => epoch >= (this.latest[at]?.epoch ?? 0);
     return ring?.partitions.every((record, at) => (partition ?? at) !== at || isKnown(record, at)) === true;
   }
 
@@ -122,13 +122,13 @@ export class SimulatedRingStore {
 
   /** Returns a snapshot of the document for `restore`. */
   image(): unknown {
-    const { record, text, notes, newest } = this;
-    return { record, text, notes, newest: [...newest] };
+    const { record, text, notes, latest } = this;
+    return { record, text, notes, newest: [...latest] };
   }
 
   restore(image: unknown): void {
     Object.assign(this, image);
-    this.isSetBack = false;
+    this.isRolledBack = false;
     this.backups.length = 0;
     this.revision += 1;
   }
@@ -190,10 +190,10 @@ export class SimulatedRingStore {
 
   private answerUnknown(
     process: SimulatedProcess,
-    truth: 'done' | 'not done',
+    canonicalLog: 'done' | 'not done',
     done: (result: RingUpdateOutcome) => void,
   ): void {
-    this.coverage.count(`ring store unknown, ${truth}`);
+    this.coverage.count(`ring store unknown, ${canonicalLog}`);
     process.later(this.profile.timeoutMs, 'ring swap unknown', () =>
       done({ status: 'unknown', reason: 'no answer' }),
     );
@@ -205,19 +205,19 @@ export class SimulatedRingStore {
    * the same: its old disk is gone, so that selection needs all other voters.
    */
   private check(before: RingRecord | null, after: RingRecord): void {
-    this.newest = after.partitions.map((record, partition) => {
+    this.latest = after.partitions.map((record, partition) => {
       if (isDataLossConfirmed(record)) return record;
-      const newest = this.newest[partition] ?? record;
+      const latest = this.latest[partition] ?? record;
       const base = before?.partitions[partition] ?? record;
       const isUsed = before === null || record.epoch !== base.epoch;
-      if (isUsed && base.epoch < newest.epoch && !hasSameWorkers(base, newest)) {
+      if (isUsed && base.epoch < latest.epoch && !hasSameWorkers(base, latest)) {
         const what = before === null ? 'recovered' : 'used as the base of a reconfiguration';
         throw new SimulationFailure(
           'ring store',
-          `partition ${partition}: epoch ${base.epoch} was ${what}, but the latest epoch is ${newest.epoch}`,
+          `partition ${partition}: epoch ${base.epoch} was ${what}, but the latest epoch is ${latest.epoch}`,
         );
       }
-      return record.epoch > newest.epoch ? record : newest;
+      return record.epoch > latest.epoch ? record : latest;
     });
   }
 
@@ -232,7 +232,7 @@ export class SimulatedRingStore {
     const isRebuilt = this.record === null || after.version > this.record.version + 1;
     const before = isRebuilt ? null : this.record;
     this.check(before, after);
-    if (isRebuilt) this.isSetBack = false;
+    if (isRebuilt) this.isRolledBack = false;
     const isSame = before?.version === after.version;
     if (isSame && text !== this.text)
       throw new SimulationFailure('ring store', 'two different rings have the same version');

@@ -10,17 +10,17 @@ import { mutateClient } from './applications/client-mutations.js';
 import { installVirtualRuntime } from './applications/virtual-runtime.js';
 import { keyBytes } from './client.js';
 import { Coverage } from './coverage.js';
-import { describeReplicas, differenceFromWhole, finalPartitions } from './recovery.js';
-import { BrokenPart } from './permanent-fault.js';
+import { describeReplicas, findRecoveryObstacle, finalPartitions } from './recovery.js';
+import { PermanentFaultInjector } from './permanent-fault.js';
 import { checkAcknowledgedWrites, checkEqualReplicas } from './checkers/final-state.js';
 import type { Finding } from './checkers/history.js';
 import { checkBySearch, searchStepsMax } from './checkers/linearization-search.js';
-import { checkMarks } from './checkers/consistent-cuts.js';
+import { checkConsistentCuts } from './checkers/consistent-cuts.js';
 import { checkRelaxedReads } from './checkers/relaxed-reads.js';
 import { checkVersions } from './checkers/version-witness.js';
-import { checkVersionsAcrossLives } from './checkers/version-uniqueness.js';
+import { checkVersionUniqueness } from './checkers/version-uniqueness.js';
 import { Nemesis } from './nemesis.js';
-import { addVariety, swarmProfile, type LastingFault, type Profile } from './profile.js';
+import { addVariety, swarmProfile, type PermanentFault, type Profile } from './profile.js';
 import { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import { World } from './world.js';
@@ -109,7 +109,7 @@ class SeedRun {
     if (profile.faultless) coverage.count('run without faults');
     if (profile.controllers > 1) coverage.count('two controllers');
     world.start();
-    await this.awaitWhole('startup', startBoundMs);
+    await this.waitForRecovery('startup', startBoundMs);
     this.mutate?.();
     await this.chaos();
     await this.probeWatchers();
@@ -117,15 +117,15 @@ class SeedRun {
     if (profile.applications.restartsWhenIdle) await this.restartWhenIdle();
     await this.workAfterHealing();
     await this.readEverything();
-    await this.awaitWhole('the final recovery', healBoundMs);
+    await this.waitForRecovery('the final recovery', healBoundMs);
     if (applications.isCheckable)
       await this.awaitTask('reading the final state', applications.workloads.readFinalState());
     applications.check();
     await this.awaitTask('stopping the watchers', applications.workloads.stopWatchers());
-    await this.awaitWhole('access policy propagation', healBoundMs, () => world.access.difference());
-    await this.awaitWhole('expiry', healBoundMs, () => this.leftoverRecord());
+    await this.waitForRecovery('access policy propagation', healBoundMs, () => world.access.difference());
+    await this.waitForRecovery('expiry', healBoundMs, () => this.leftoverRecord());
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
-    await this.awaitWhole('the last checkpoint', healBoundMs);
+    await this.waitForRecovery('the last checkpoint', healBoundMs);
     this.check();
   }
 
@@ -147,17 +147,17 @@ class SeedRun {
     world.heal();
     const stopped = applications.workloads.stopWriters();
     await scheduler.advanceTo(applications.endFaults());
-    await this.awaitWhole('recovery', healBoundMs);
+    await this.waitForRecovery('recovery', healBoundMs);
     applications.setHealthy(true);
     await this.awaitTask('stopping the writers', stopped);
   }
 
   /** Injects a permanent fault and checks that the rest of the cluster serves all clients. */
-  private async workBeside(fault: LastingFault): Promise<void> {
+  private async workBeside(fault: PermanentFault): Promise<void> {
     const { world } = this;
     world.applications.setHealthy(false);
-    const broken = new BrokenPart(world, this.random.fork('lasting fault'), fault);
-    await this.awaitWhole(`recovery during a permanent fault (${fault})`, healBoundMs, () =>
+    const broken = new PermanentFaultInjector(world, this.random.fork('lasting fault'), fault);
+    await this.waitForRecovery(`recovery during a permanent fault (${fault})`, healBoundMs, () =>
       broken.difference(),
     );
     world.applications.setHealthy(true);
@@ -167,7 +167,7 @@ class SeedRun {
     world.entrances = world.nodes;
     world.applications.setHealthy(false);
     world.heal();
-    await this.awaitWhole('recovery after the permanent fault', healBoundMs);
+    await this.waitForRecovery('recovery after the permanent fault', healBoundMs);
     world.applications.setHealthy(true);
   }
 
@@ -184,7 +184,7 @@ class SeedRun {
     for (const node of world.nodes) {
       node.stop('killed');
       node.start();
-      await this.awaitWhole(`the restart of ${node.id}`, healBoundMs);
+      await this.waitForRecovery(`the restart of ${node.id}`, healBoundMs);
     }
     applications.setHealthy(true);
     await this.awaitTask('reading a TTL', applications.workloads.readTtl(key));
@@ -200,10 +200,10 @@ class SeedRun {
     return this.world.scheduler.advanceTo(this.world.scheduler.now + ms);
   }
 
-  private async awaitWhole(
+  private async waitForRecovery(
     phase: string,
     boundMs: number,
-    look = () => differenceFromWhole(this.world),
+    findObstacle = () => findRecoveryObstacle(this.world),
   ): Promise<void> {
     const { scheduler } = this.world;
     const until = scheduler.now + boundMs;
@@ -213,7 +213,7 @@ class SeedRun {
         throw new SimulationFailure('liveness', `timed out in ${phase}: ${difference}`);
       this.world.isQuiescing = scheduler.now > until - boundMs / 2;
       await this.pass(200);
-      difference = look();
+      difference = findObstacle();
     }
     this.world.isQuiescing = false;
     if (scheduler.tracing) this.world.note('run', `completed ${phase}`);
@@ -223,7 +223,7 @@ class SeedRun {
   private awaitTask(phase: string, task: Promise<void>): Promise<void> {
     let state: string | undefined = 'an application call has not returned';
     void task.then(() => (state = undefined));
-    return this.awaitWhole(phase, healBoundMs, () => state);
+    return this.waitForRecovery(phase, healBoundMs, () => state);
   }
 
   /** Describes an internal record of a TTL, claim or dependency that should have been removed by now. */
@@ -278,16 +278,16 @@ class SeedRun {
     const { invariants, profile } = world;
     const { restoration } = world;
     const { kept, lost } = world.disaster.withoutLost(restoration.renewed(world.history));
-    const history = kept.filter(({ key }) => !world.repeats.unchecked.has(key));
+    const history = kept.filter(({ key }) => !world.retryWindow.unchecked.has(key));
     const lostCalls = [...restoration.renewed(restoration.lostCalls), ...lost];
     const partitions = finalPartitions(world);
     const verdict = (found: string, finding: Finding) => {
       if (finding !== undefined) throw new SimulationFailure(found, finding);
     };
-    verdict('unsafe recovery', world.disaster.givenUp.check(lost));
+    verdict('unsafe recovery', world.disaster.abandonedDisks.check(lost));
     verdict('versions', checkVersions(history));
-    verdict('versions', checkVersionsAcrossLives(lostCalls, history));
-    verdict('consistent cuts', checkMarks(history, world.marks.taken));
+    verdict('versions', checkVersionUniqueness(lostCalls, history));
+    verdict('consistent cuts', checkConsistentCuts(history, world.cuts.taken));
     verdict(
       'relaxed reads',
       checkRelaxedReads(history, (partition, version) => invariants.isCommitted(partition, version)),

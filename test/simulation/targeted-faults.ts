@@ -4,20 +4,20 @@
  */
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
-import type { PlotKind } from './profile.js';
+import type { TargetedFaultKind } from './profile.js';
 import type { WorkerNode, WorkerRun } from './worker-node.js';
 import type { World } from './world.js';
 
-export type Said = PeerMessage | WorkerReport;
+export type SentMessage = PeerMessage | WorkerReport;
 type LeaseRelease = Extract<PeerMessage, { type: 'releaseLeases' }>;
 
 /**
  * Delay after which the new primary has read leases, and the old one has granted none for a lease duration.
  */
 const movedMs = 300;
-const onTheirWayMs = 20;
+const inFlightMs = 20;
 /** Delay after which the successor's log is still shorter than the old primary's uncommitted tail. */
-const begunMs = 10;
+const startDelayMs = 10;
 /** Longer than the controller waits for sync progress. */
 const strandedMs = 1_500;
 const farMs = 100;
@@ -25,7 +25,7 @@ const lateMs = 1_000;
 /** Delay after which a successor is serving and the fault profile's read leases have expired. */
 const muteMs = 5_000;
 
-export class Plot {
+export class TargetedFaults {
   private active = false;
   private busy = false;
   /** The primary whose outgoing messages are blocked, and its epoch. */
@@ -36,7 +36,7 @@ export class Plot {
     private readonly cutOff: (node: WorkerNode) => void,
   ) {
     const { plot } = world.profile;
-    if (plot !== null) world.onSaid = (run, said) => this.heard(plot, run, said);
+    if (plot !== null) world.onMessageSent = (run, message) => this.onMessage(plot, run, message);
   }
 
   setActive(active: boolean): void {
@@ -47,22 +47,22 @@ export class Plot {
     for (const from of nodes) for (const to of nodes) network.slowDown(from.id, to.id, farMs);
   }
 
-  private heard(plot: PlotKind, run: WorkerRun, said: Said): void {
+  private onMessage(plot: TargetedFaultKind, run: WorkerRun, message: SentMessage): void {
     if (!this.active || this.busy) return;
-    if (plot === 'cutOffHolder' && said.type === 'writesPaused') this.cutOffSoon(run, said);
-    if (plot === 'lateLeaseRelease' && said.type === 'releaseLeases') this.holdBack(run, said);
-    if (plot === 'strandedLeader' && said.type === 'leading') this.strand(run);
-    if (plot === 'longTail' && said.type === 'ack') this.growTail(said.partition, said.epoch);
-    if (plot === 'mutePrimary' && said.type === 'ack' && said.leaseMs > 0) this.mute(said.partition);
+    if (plot === 'cutOffHolder' && message.type === 'writesPaused') this.cutOffSoon(run, message);
+    if (plot === 'lateLeaseRelease' && message.type === 'releaseLeases') this.holdBack(run, message);
+    if (plot === 'strandedLeader' && message.type === 'leading') this.strand(run);
+    if (plot === 'longTail' && message.type === 'ack') this.growTail(message.partition, message.epoch);
+    if (plot === 'mutePrimary' && message.type === 'ack' && message.leaseMs > 0) this.mute(message.partition);
   }
 
   /**
    * Partitions a primary that has paused writes and released its read leases, before it receives a fence but
    * after the in-flight acknowledgements have arrived.
    */
-  private cutOffSoon(run: WorkerRun, said: Extract<WorkerReport, { type: 'writesPaused' }>): void {
-    if (said.items.every(({ refused }) => refused !== '')) return;
-    this.world.scheduler.schedule(onTheirWayMs, 'plot', () => {
+  private cutOffSoon(run: WorkerRun, message: Extract<WorkerReport, { type: 'writesPaused' }>): void {
+    if (message.items.every(({ refused }) => refused !== '')) return;
+    this.world.scheduler.schedule(inFlightMs, 'plot', () => {
       if (run.process.alive) this.cutOff(run.node);
     });
   }
@@ -122,7 +122,7 @@ export class Plot {
     const { tail } = this;
     if (partition !== tail.partition || epoch <= tail.epoch || primary === tail.primary) return;
     this.busy = true;
-    scheduler.schedule(begunMs, 'plot', () => {
+    scheduler.schedule(startDelayMs, 'plot', () => {
       const successor = this.world.node(primary);
       successor?.stop('killed');
       if (successor !== undefined) this.world.restartLater(successor, muteMs / 2);
@@ -139,11 +139,11 @@ export class Plot {
    * from the third voter. The successor is then partitioned just as that voter receives the old release
    * again.
    */
-  private holdBack(run: WorkerRun, said: LeaseRelease): void {
+  private holdBack(run: WorkerRun, message: LeaseRelease): void {
     const { scheduler, network, profile } = this.world;
     this.busy = true;
     scheduler.schedule(movedMs, 'plot', () => {
-      const record = this.world.ring?.partitions[said.partition];
+      const record = this.world.ring?.partitions[message.partition];
       const successor = record?.primary.id ?? run.place;
       const third = record?.voters.find(({ id }) => id !== successor && id !== run.place)?.id;
       if (successor === run.place || third === undefined) {
@@ -153,12 +153,12 @@ export class Plot {
       network.block(run.place, successor);
       network.block(successor, run.place);
       scheduler.schedule(profile.limits.readLeaseDurationMs + 100, 'plot', () =>
-        this.strike(run.place, successor, third, said),
+        this.inject(run.place, successor, third, message),
       );
     });
   }
 
-  private strike(old: string, successor: string, third: string, said: LeaseRelease): void {
+  private inject(old: string, successor: string, third: string, message: LeaseRelease): void {
     const { world } = this;
     this.busy = false;
     world.network.unblock(old, successor);
@@ -168,6 +168,6 @@ export class Plot {
     if (!this.active || node?.run === null || node === undefined || grantor === undefined || grantor === null)
       return;
     this.cutOff(node);
-    grantor.process.enter(() => grantor.worker.peerMessages(old, [{ ...said }]));
+    grantor.process.enter(() => grantor.worker.peerMessages(old, [{ ...message }]));
   }
 }

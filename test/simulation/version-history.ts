@@ -6,7 +6,7 @@ import { SimulationFailure } from './scheduler.js';
 import { valueText } from './storage/value-text.js';
 
 /** Checks the result of reading `version`, which was returned to a client and is therefore committed. */
-export function checkPast(
+export function checkHistoryRead(
   history: readonly HistoryCall[],
   key: string,
   version: Version,

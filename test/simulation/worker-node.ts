@@ -18,7 +18,7 @@ import { checksum } from '../../platform/checksum.js';
 import type { WorkerLogEvent } from '../../node/ports.js';
 import { Worker } from '../../node/replica/worker.js';
 import { WorkerApi } from './applications/worker-api.js';
-import { checkSaidToController, checkSaidToPeer } from './checkers/message-invariants.js';
+import { checkControllerMessage, checkPeerMessage } from './checkers/message-invariants.js';
 import { SimulatedProcess, type Machine } from './machine.js';
 import type { Endpoint, Frame } from './network.js';
 import type { SimulatedDisk } from './storage/simulated-disk.js';
@@ -45,7 +45,7 @@ export class WorkerNode {
   machineUp = true;
   /** Whether restarts are suppressed. */
   staysDown = false;
-  wish: 'stay' | 'restart' | 'remove' = 'stay';
+  desiredState: 'stay' | 'restart' | 'remove' = 'stay';
   /** The ID of the local store that was rolled back. */
   rolledBackStoreId = '';
   starts = 0;
@@ -71,7 +71,7 @@ export class WorkerNode {
     if (opened.status === 'lostData') {
       this.world.coverage.count('store quarantined at startup');
       this.world.note(this.id, `store quarantined: ${opened.reason}`);
-      this.world.putAside(this, opened.reason);
+      this.world.onQuarantined(this, opened.reason);
       opened = this.disk.engine.open(run);
     }
     if (opened.status !== 'open') throw new Error('a new local store must open');
@@ -171,10 +171,10 @@ export class WorkerRun implements Endpoint {
         },
       },
       controllers: { send: (controller, report) => queue(this.reportOutbox, controller, report) },
-      backups: world.archivedLog.hostOf(this, (controller, report) =>
+      backups: world.logArchive.hostOf(this, (controller, report) =>
         queue(this.reportOutbox, controller, { type: 'log', report }),
       ),
-      access: world.access.keeperOf(this),
+      access: world.access.policyStoreOf(this),
       checksum,
       defer: (run) => this.process.defer(run),
       observe: (note) => this.observed(note),
@@ -194,7 +194,7 @@ export class WorkerRun implements Endpoint {
       checksum,
     });
     this.worker.onRingChange((ring) => {
-      world.restoration.heardRing(this, ring);
+      world.restoration.onRingReceived(this, ring);
       this.gateway.ringChanged();
     });
     this.worker.onBeforeCut(() => {
@@ -292,7 +292,7 @@ export class WorkerRun implements Endpoint {
 
   private flush(): void {
     const { network } = this.world;
-    this.checkWords();
+    this.checkSentMessages();
     for (const [peer, messages] of this.peerOutbox) {
       const replication = messages.filter(({ type }) => !forwarded.has(type));
       const requests = messages.filter(({ type }) => forwarded.has(type));
@@ -308,29 +308,29 @@ export class WorkerRun implements Endpoint {
       network.send(this, controller, { bytes: encode(workerReportFrameCodec, reports), repeatable: true });
     }
     this.reportOutbox.clear();
-    this.checkBeliefs();
+    this.checkMemoryState();
   }
 
-  private checkWords(): void {
+  private checkSentMessages(): void {
     const logView = (partition: number) => this.disk.engine.logView(partition);
     for (const messages of this.peerOutbox.values()) {
       for (const message of messages) {
-        checkSaidToPeer(this.name, message, logView);
-        this.world.onSaid(this, message);
+        checkPeerMessage(this.name, message, logView);
+        this.world.onMessageSent(this, message);
       }
     }
     for (const [controller, reports] of this.reportOutbox) {
       const isStale = (requestId: number) => this.staleFences.has(`${controller} ${requestId}`);
       for (const report of reports) {
-        checkSaidToController(this.name, report, logView, isStale);
-        this.world.onSaid(this, report);
+        checkControllerMessage(this.name, report, logView, isStale);
+        this.world.onMessageSent(this, report);
       }
     }
   }
 
-  private checkBeliefs(): void {
+  private checkMemoryState(): void {
     for (const replica of this.worker.inspect()) {
-      this.world.invariants.believed(this.identity, {
+      this.world.invariants.observeMemoryState(this.identity, {
         partition: replica.partition,
         servingEpoch: isServing(replica) ? (replica.leader?.epoch ?? 0) : 0,
         promisedEpoch: replica.promisedEpoch,

@@ -36,7 +36,7 @@ function pausedLockHolders(profile: Profile): void {
   profile.chaosMs = 30_000;
 }
 
-export const callFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
+export const workloadFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
   'expiry-rechecks-ttl': (profile) => {
     run(profile, { session: 12 });
     slowDisks(profile);

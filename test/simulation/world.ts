@@ -8,26 +8,26 @@ import type { QuarantineKind } from '../../node/storage/quarantine.js';
 import type { ExpectedWorker } from '../../operator/ports.js';
 import { AccessChanges } from './access-changes.js';
 import { Applications } from './applications/applications.js';
-import { ArchivedLog } from './log-archive.js';
+import { SimulatedLogArchive } from './log-archive.js';
 import { SimulatedClient } from './client.js';
 import { ControllerNode } from './controller-node.js';
 import type { Coverage } from './coverage.js';
 import { Disaster } from './disaster.js';
 import type { HistoryCall } from './checkers/history.js';
-import { Marks } from './consistent-cuts.js';
+import { ConsistentCuts } from './consistent-cuts.js';
 import { ProtocolInvariants } from './checkers/protocol-invariants.js';
 import { Machine } from './machine.js';
 import { Network } from './network.js';
-import type { Said } from './targeted-faults.js';
+import type { SentMessage } from './targeted-faults.js';
 import type { Profile } from './profile.js';
 import type { Random } from './random.js';
-import { Repeats } from './retry-window.js';
+import { RetryWindow } from './retry-window.js';
 import { SimulatedRingStore } from './ring-store.js';
-import { BackupRestoration } from './backup-restore.js';
-import { Restoration } from './cluster-rollback.js';
+import { BackupRestore } from './backup-restore.js';
+import { ClusterRollback } from './cluster-rollback.js';
 import { Scheduler, SimulationFailure } from './scheduler.js';
 import { ModelEngine } from './storage/model-engine.js';
-import { ShippingEngine } from './storage/sqlite-engine.js';
+import { SqliteEngine } from './storage/sqlite-engine.js';
 import { SimulatedDisk } from './storage/simulated-disk.js';
 import type { StorageEngine } from './storage/storage-engine.js';
 import { WorkerNode, type WorkerRun } from './worker-node.js';
@@ -41,17 +41,17 @@ export interface WorldOptions {
 
 export class World {
   readonly clusterId = 'simulated';
-  readonly home = 'home';
+  readonly deploymentId = 'home';
   readonly profile: Profile;
   readonly random: Random;
   readonly coverage: Coverage;
   readonly scheduler: Scheduler;
   readonly network: Network;
   readonly ringStore: SimulatedRingStore;
-  readonly repeats = new Repeats(this);
-  readonly invariants = new ProtocolInvariants((request) => this.repeats.mayBeCommittedAgain(request));
+  readonly retryWindow = new RetryWindow(this);
+  readonly invariants = new ProtocolInvariants((request) => this.retryWindow.mayBeCommittedAgain(request));
   /** Called for every message that a worker sends. */
-  onSaid: (run: WorkerRun, said: Said) => void = () => undefined;
+  onMessageSent: (run: WorkerRun, message: SentMessage) => void = () => undefined;
   /** Called for every change of the persisted ring. */
   onRing: (before: RingRecord | null, after: RingRecord) => void = () => undefined;
   readonly nodes: WorkerNode[] = [];
@@ -60,12 +60,12 @@ export class World {
   /** The workers to which clients send requests. */
   entrances: readonly WorkerNode[] = this.nodes;
   readonly history: HistoryCall[] = [];
-  readonly restoration: Restoration;
+  readonly restoration: ClusterRollback;
   readonly applications: Applications;
   readonly disaster = new Disaster(this);
   readonly access: AccessChanges;
-  readonly marks: Marks;
-  readonly archivedLog = new ArchivedLog(this);
+  readonly cuts: ConsistentCuts;
+  readonly logArchive = new SimulatedLogArchive(this);
   /** IDs of the local stores whose disks were wiped or rolled back. */
   readonly lostStores = new Set<string>();
   /**
@@ -74,13 +74,13 @@ export class World {
    */
   isQuiescing = false;
   /** IDs of the stale local stores, each of which must be quarantined. */
-  readonly olderStores = new Set<string>();
+  readonly staleStores = new Set<string>();
   /**
    * IDs of the local stores quarantined for manual review, because they may hold the only copy of some data.
    */
-  readonly keptStores = new Set<string>();
+  readonly retainedStores = new Set<string>();
   /** Incremented whenever the desired state of a worker changes. */
-  wishes = 0;
+  desiredStateVersion = 0;
   private nextCallId = 1;
 
   constructor({ profile, random, coverage, trace }: WorldOptions) {
@@ -88,8 +88,8 @@ export class World {
     this.random = random;
     this.coverage = coverage;
     this.scheduler = new Scheduler(3_000_000, trace);
-    this.marks = new Marks(this);
-    this.restoration = profile.fromBackup ? new BackupRestoration(this) : new Restoration(this);
+    this.cuts = new ConsistentCuts(this);
+    this.restoration = profile.fromBackup ? new BackupRestore(this) : new ClusterRollback(this);
     this.network = new Network(this.scheduler, random.fork('network'), coverage, profile.network);
     this.ringStore = new SimulatedRingStore(
       this.scheduler,
@@ -107,7 +107,7 @@ export class World {
     for (let index = 1; index <= profile.clients.count; index += 1) {
       this.clients.push(new SimulatedClient(this, index, random.fork(`client ${index}`)));
     }
-    this.applications = new Applications(this, random.aside('applications'));
+    this.applications = new Applications(this, random.derive('applications'));
   }
 
   private addWorker(index: number): void {
@@ -123,18 +123,18 @@ export class World {
   }
 
   get controllerRunId(): string {
-    return formatBootId('controller', this.home, localCapabilities);
+    return formatBootId('controller', this.deploymentId, localCapabilities);
   }
 
-  newRunId(home = this.home): string {
-    return formatBootId(this.random.hex(16), home, localCapabilities);
+  newRunId(deploymentId = this.deploymentId): string {
+    return formatBootId(this.random.hex(16), deploymentId, localCapabilities);
   }
 
   newEngine(): StorageEngine {
     const newStoreId = () => this.random.hex(12);
     const { limits, storage } = this.profile;
     if (storage === 'model') return new ModelEngine(limits, newStoreId);
-    return new ShippingEngine(limits, this.clusterId, newStoreId);
+    return new SqliteEngine(limits, this.clusterId, newStoreId);
   }
 
   newDisk(engine: StorageEngine): SimulatedDisk {
@@ -145,9 +145,9 @@ export class World {
   start(): void {
     for (const node of this.nodes) node.start();
     for (const controller of this.controllers) controller.start();
-    this.repeats.start();
+    this.retryWindow.start();
     this.access.start();
-    this.marks.start();
+    this.cuts.start();
   }
 
   node(id: string): WorkerNode | undefined {
@@ -167,13 +167,13 @@ export class World {
     this.scheduler.trace(`${who.padEnd(6)} ${text}`);
   }
 
-  setWish(node: WorkerNode, desiredState: 'stay' | 'restart' | 'remove'): void {
-    node.wish = desiredState;
-    this.wishes += 1;
+  setDesiredState(node: WorkerNode, desiredState: 'stay' | 'restart' | 'remove'): void {
+    node.desiredState = desiredState;
+    this.desiredStateVersion += 1;
   }
 
   expectedWorkers(): ExpectedWorker[] {
-    return this.nodes.map(({ id, zone, wish: desiredState }, index) => ({
+    return this.nodes.map(({ id, zone, desiredState: desiredState }, index) => ({
       id,
       host: id,
       peerPort: 7_000 + index,
@@ -195,14 +195,14 @@ export class World {
     node.stop('killed');
     if (word !== null) {
       this.coverage.count('store quarantined');
-      if (word === 'kept') this.keptStores.add(node.disk.engine.storeId);
-      this.putAside(node, reason);
+      if (word === 'kept') this.retainedStores.add(node.disk.engine.storeId);
+      this.onQuarantined(node, reason);
     }
     this.restartLater(node, this.random.between(50, 1_000));
   }
 
   /** Quarantines a local store by wiping it. Quarantining a healthy store is data loss and fails the seed. */
-  putAside({ id, disk }: WorkerNode, reason: string): void {
+  onQuarantined({ id, disk }: WorkerNode, reason: string): void {
     const { storeId } = disk.engine;
     if (!this.lostStores.has(storeId))
       throw new SimulationFailure('healthy store quarantined', `${storeId} of ${id}: ${reason}`);
@@ -247,7 +247,7 @@ export class World {
    * Whether any disk is corrupt. A corrupt table cannot be a snapshot source, yet might be a disaster's only
    * survivor.
    */
-  get hasDamagedTable(): boolean {
+  get hasCorruptTable(): boolean {
     return this.nodes.some(({ disk }) => disk.engine.corruptPartitions().length > 0);
   }
 
@@ -274,8 +274,8 @@ export class World {
       node.disk.low = false;
       node.disk.failNextCommit = false;
       node.disk.enlarge();
-      node.staysDown = this.disaster.givenUp.isAway(node);
-      if (node.wish !== 'stay') this.setWish(node, 'stay');
+      node.staysDown = this.disaster.abandonedDisks.isOffline(node);
+      if (node.desiredState !== 'stay') this.setDesiredState(node, 'stay');
       this.restartLater(node, 100);
     }
     // Two controllers overlap only briefly, because leader election selects one.
@@ -295,7 +295,7 @@ export class World {
   }
 
   private ringSwapped(before: RingRecord | null, after: RingRecord): void {
-    if (before === null) this.restoration.ringAppears(after);
+    if (before === null) this.restoration.onRingCreated(after);
     this.invariants.ringSwapped(before, after);
     this.onRing(before, after);
     this.disaster.ringChanged(before, after);

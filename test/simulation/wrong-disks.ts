@@ -17,7 +17,7 @@ interface KeptImage {
 
 const versionsAhead = 1_000;
 
-export class DiskMixUps {
+export class WrongDisks {
   private readonly images = new Map<WorkerNode, KeptImage>();
   private swapped: [WorkerNode, WorkerNode] | null = null;
 
@@ -45,7 +45,7 @@ export class DiskMixUps {
    * Rolls a disk back, but only if the ring records a later position for it. Detection is not guaranteed for
    * writes after the last position that the controller recorded.
    */
-  olderImage(node: WorkerNode): void {
+  staleDisk(node: WorkerNode): void {
     const kept = this.images.get(node);
     const { world } = this;
     if (kept?.storeId !== node.disk.engine.storeId || this.swapped !== null) return;
@@ -81,7 +81,7 @@ export class DiskMixUps {
     const { world } = this;
     node.stop('power');
     world.lostStores.add(storeId);
-    world.olderStores.add(storeId);
+    world.staleStores.add(storeId);
     world.invariants.storeRestored(storeId);
     node.disk.engine.restore(image);
     world.restartLater(node, 20);
@@ -96,10 +96,10 @@ export class DiskMixUps {
     this.world.coverage.count('disks swapped');
     this.exchange(one, other);
     this.swapped = [one, other];
-    this.world.scheduler.schedule(afterMs, 'disks swapped back', () => this.putRight());
+    this.world.scheduler.schedule(afterMs, 'disks swapped back', () => this.undoSwap());
   }
 
-  putRight(): void {
+  undoSwap(): void {
     const { swapped } = this;
     if (swapped === null) return;
     this.swapped = null;

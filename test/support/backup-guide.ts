@@ -61,7 +61,7 @@ export interface ClassifiedBlock extends CodeBlock {
 }
 
 /** The text of both pages, concatenated. */
-export const backupPage = ['docs/how-to/backup.md', 'docs/how-to/restore.md']
+export const backupGuideText = ['docs/how-to/backup.md', 'docs/how-to/restore.md']
   .map(readRepositoryFile)
   .join('\n');
 
@@ -70,7 +70,7 @@ export const backupPage = ['docs/how-to/backup.md', 'docs/how-to/restore.md']
  *
  * @throws Error if a block has no pattern of its own, or a pattern has no block.
  */
-export function classifiedBlocks(page = backupPage): ClassifiedBlock[] {
+export function classifiedBlocks(page = backupGuideText): ClassifiedBlock[] {
   const entries = Object.entries(classification) as [BlockId, [RegExp, Coverage]][];
   const unused = new Set(entries.map(([id]) => id));
   const blocks = codeBlocks(page).map((block) => {
@@ -93,7 +93,7 @@ export function blockText(id: BlockId): string {
 
 /** Returns the first inline code span that starts with `start`. @throws Error if there is none. */
 export function inlineCode(start: string): string {
-  const prose = backupPage.replaceAll(/```.*?```/gs, '');
+  const prose = backupGuideText.replaceAll(/```.*?```/gs, '');
   const found = [...prose.matchAll(/`([^`\n]+)`/g)].find(([, code = '']) => code.startsWith(start));
   if (found?.[1] === undefined)
     throw new Error(`The backup pages have no inline code that starts with ${start}`);

@@ -7,8 +7,8 @@ import type { CertificateFiles } from '../../platform/tls/server-certificate.js'
 
 export const localNames = ['localhost', '127.0.0.1', '::1'];
 
-export class CertificateFolder {
-  readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-tls-'));
+export class CertificateDirectory {
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-tls-'));
   readonly authority = createCa('Test', Date.now());
   readonly ca = this.authority.cert;
   readonly caFile = this.write('ca.crt', this.ca);
@@ -31,10 +31,10 @@ export class CertificateFolder {
   }
 
   of(name: string): string {
-    return path.join(this.folder, name);
+    return path.join(this.directory, name);
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }

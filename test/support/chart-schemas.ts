@@ -11,9 +11,9 @@ interface Crd {
   spec: { names: { kind: string }; versions: { schema: { openAPIV3Schema: object } }[] };
 }
 
-const crdFolder = 'charts/kvorum/crds';
-const crds = readdirSync(path.join(repositoryRoot, crdFolder)).map(
-  (file) => parse(readRepositoryFile(`${crdFolder}/${file}`)) as Crd,
+const crdDirectory = 'charts/kvorum/crds';
+const crds = readdirSync(path.join(repositoryRoot, crdDirectory)).map(
+  (file) => parse(readRepositoryFile(`${crdDirectory}/${file}`)) as Crd,
 );
 const valuesSchema = JSON.parse(readRepositoryFile('charts/kvorum/values.schema.json')) as object;
 

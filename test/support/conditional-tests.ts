@@ -1,10 +1,10 @@
 /** Variants of `it` and `describe` that skip tests when a required dependency is not installed. */
 import { describe, it } from '@jest/globals';
-import { isHere, type Need } from './optional-dependencies.js';
+import { isAvailable, type Dependency } from './optional-dependencies.js';
 
 /** Returns `it`, or a variant that reports the test as skipped if a required program is not installed. */
-export function itWith(...needs: Need[]): typeof it.skip {
-  return itIf(needs.every(isHere));
+export function itWith(...needs: Dependency[]): typeof it.skip {
+  return itIf(needs.every(isAvailable));
 }
 
 /** Returns `it`, or a variant that reports the test as skipped if its dependency is unavailable. */
@@ -13,6 +13,6 @@ export function itIf(isAvailable: boolean): typeof it.skip {
 }
 
 /** Returns `describe`, or a variant that reports its tests as skipped if a required program is not installed. */
-export function describeWith(...needs: Need[]): typeof describe.skip {
-  return needs.every(isHere) ? describe : describe.skip;
+export function describeWith(...needs: Dependency[]): typeof describe.skip {
+  return needs.every(isAvailable) ? describe : describe.skip;
 }

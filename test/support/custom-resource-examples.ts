@@ -49,7 +49,7 @@ const overrides: Record<CustomResource, object> = {
   kvorumrestores: { spec: { cluster: 'kv' }, status: { phase: 'Running', progress: '1/2' } },
 };
 
-export function exampleOf(resource: CustomResource): { spec: object; status: object } {
+export function exampleResource(resource: CustomResource): { spec: object; status: object } {
   const { spec, status } = schemaOf(definitions[resource]).properties ?? {};
   const generated = { spec: generate(spec), status: generate(status) };
   return mergePatch(generated, overrides[resource]) as { spec: object; status: object };

@@ -5,7 +5,7 @@
 //   … watch                                         waits until a write is denied and the watch is closed
 import { readFileSync } from 'node:fs';
 
-const [url, tokenFile, task, wanted] = process.argv.slice(2);
+const [url, tokenFile, task, desired] = process.argv.slice(2);
 const key = `${url}/v1/kv/visitor%2F1`;
 const token = () => ({ Authorization: `Bearer ${readFileSync(tokenFile, 'utf8').trim()}` });
 
@@ -18,8 +18,8 @@ async function write(headers) {
 
 async function until(isReached) {
   for (;;) {
-    const answer = await write(token());
-    if (isReached(answer.status)) return answer;
+    const response = await write(token());
+    if (isReached(response.status)) return response;
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
@@ -27,14 +27,14 @@ async function until(isReached) {
 async function watch() {
   const watching = await fetch(`${url}/v1/watch?prefix=visitor/`, { headers: token() });
   const ended = watching.text();
-  const answer = await until((status) => status === 403);
+  const response = await until((status) => status === 403);
   await ended;
-  return { watching: watching.status, ...answer };
+  return { watching: watching.status, ...response };
 }
 
 const tasks = {
   ask: async () => [await write({}), await write(token())],
-  until: () => until((status) => String(Math.floor(status / 100)) === wanted),
+  until: () => until((status) => String(Math.floor(status / 100)) === desired),
   watch,
 };
 console.log(JSON.stringify(await tasks[task]()));

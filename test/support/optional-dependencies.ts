@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-const chromiumPlaces = [
+const chromiumPaths = [
   process.env.KVORUM_CHROMIUM ?? '',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
@@ -14,7 +14,7 @@ const chromiumPlaces = [
   '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome',
 ];
 
-export const chromiumProgram = chromiumPlaces.find((place) => place !== '' && existsSync(place)) ?? null;
+export const chromiumProgram = chromiumPaths.find((place) => place !== '' && existsSync(place)) ?? null;
 
 const givenHelm = process.env.KVORUM_HELM ?? '';
 export const helmProgram = givenHelm === '' ? 'helm' : givenHelm;
@@ -36,7 +36,7 @@ function succeeds(program: string, ...programArguments: string[]): boolean {
 /** The revision of the oldest supported release, 0.2.0. */
 export const baselineRevision = '3272f218';
 
-const needs = {
+const dependencies = {
   age: { isHere: () => succeeds('age', '--version'), from: 'apt-get install age' },
   'baseline release': {
     isHere: () =>
@@ -76,16 +76,16 @@ const needs = {
   zsh: { isHere: () => succeeds('zsh', '--version'), from: 'apt-get install zsh' },
 } satisfies Record<string, { isHere: () => boolean; from: string }>;
 
-export type Need = keyof typeof needs;
+export type Dependency = keyof typeof dependencies;
 
 /** Returns whether the dependency is available on this host. */
-export function isHere(need: Need): boolean {
-  return needs[need].isHere();
+export function isAvailable(dependency: Dependency): boolean {
+  return dependencies[dependency].isHere();
 }
 
 /** Returns the name and an installation hint for each missing dependency. */
 export function whatIsMissing(): string[] {
-  return Object.entries(needs)
+  return Object.entries(dependencies)
     .filter(([, { isHere }]) => !isHere())
     .map(([name, { from }]) => `${name} (${from})`);
 }

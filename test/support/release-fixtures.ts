@@ -36,9 +36,9 @@ export function fixturesOf(kind: FixtureKind): string[] {
 }
 
 /** Unpacks a fixture into an existing directory and returns its record. */
-export function unpackFixture(name: string, folder: string): FixtureRecord {
-  execFileSync('tar', ['-xzf', path.join(fixtures, name), '-C', folder]);
-  const file = path.join(folder, 'told.json');
+export function unpackFixture(name: string, directory: string): FixtureRecord {
+  execFileSync('tar', ['-xzf', path.join(fixtures, name), '-C', directory]);
+  const file = path.join(directory, 'told.json');
   const record = JSON.parse(readFileSync(file, 'utf8')) as FixtureRecord;
   rmSync(file);
   return record;

@@ -2,7 +2,7 @@
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 
 /** Returns a ring with one partition and the voters a, b and c. */
-export function ringOf(version: number, epoch: number, primary: WorkerId): RingRecord {
+export function buildRing(version: number, epoch: number, primary: WorkerId): RingRecord {
   const voters = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
   return {
     formatVersion: 2,

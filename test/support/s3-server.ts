@@ -54,7 +54,7 @@ export class S3Server {
     this.server.closeAllConnections();
   }
 
-  private strikes(fault: keyof S3Faults): boolean {
+  private shouldInject(fault: keyof S3Faults): boolean {
     if (this.faults[fault] === 0) return false;
     this.faults[fault] -= 1;
     return true;
@@ -63,15 +63,15 @@ export class S3Server {
   private async read(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const parts: Buffer[] = [];
     for await (const part of request) parts.push(part as Buffer);
-    this.answer(request, Buffer.concat(parts), response);
+    this.respond(request, Buffer.concat(parts), response);
   }
 
-  private answer(request: IncomingMessage, body: Buffer, response: ServerResponse): void {
+  private respond(request: IncomingMessage, body: Buffer, response: ServerResponse): void {
     this.requests += 1;
     const url = new URL(request.url ?? '/', this.endpoint);
     const isKnown = request.headers.authorization?.includes(`Credential=${this.accessKey}/`) === true;
     if (!isKnown) return fail(response, 403, 'InvalidAccessKeyId');
-    if (this.strikes('busy')) return fail(response, 503, 'SlowDown');
+    if (this.shouldInject('busy')) return fail(response, 503, 'SlowDown');
     const key = decodeURIComponent(url.pathname.slice(1));
     if (request.method === 'PUT') return this.put(key, body, response);
     if (request.method === 'DELETE') {
@@ -82,7 +82,7 @@ export class S3Server {
   }
 
   private put(key: string, whole: Buffer, response: ServerResponse): void {
-    const content = this.strikes('lying') ? whole.subarray(0, -1) : whole;
+    const content = this.shouldInject('lying') ? whole.subarray(0, -1) : whole;
     this.objects.set(key, { content, changedAt: new Date() });
     response.writeHead(200, { ETag: '"tag"' }).end();
   }
@@ -91,7 +91,7 @@ export class S3Server {
     const found = this.objects.get(key);
     if (found === undefined) return fail(response, 404, 'NoSuchKey');
     response.writeHead(200, { 'Content-Length': found.content.length });
-    if (!this.strikes('cut')) response.end(found.content);
+    if (!this.shouldInject('cut')) response.end(found.content);
     else response.write(found.content.subarray(0, found.content.length / 2), () => response.destroy());
   }
 

@@ -4,7 +4,7 @@ import type { PublicKey, TokenIssuer } from '../../platform/access/jwt-verifier.
 
 const secondsPerMinute = 60;
 
-export class TokenMaker {
+export class FakeTokenIssuer {
   private constructor(
     readonly issuer: string,
     readonly kid: string,
@@ -12,10 +12,10 @@ export class TokenMaker {
     readonly publicKey: PublicKey,
   ) {}
 
-  static async create(kid = 'k1', issuer = 'https://kubernetes.default.svc'): Promise<TokenMaker> {
+  static async create(kid = 'k1', issuer = 'https://kubernetes.default.svc'): Promise<FakeTokenIssuer> {
     const { privateKey, publicKey } = await generateKeyPair('ES256');
     const key = { ...(await exportJWK(publicKey)), kid, alg: 'ES256', use: 'sig' };
-    return new TokenMaker(issuer, kid, privateKey, key);
+    return new FakeTokenIssuer(issuer, kid, privateKey, key);
   }
 
   get known(): TokenIssuer {

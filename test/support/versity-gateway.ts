@@ -14,31 +14,31 @@ export interface VersityGateway {
 
 const withinMs = 30_000;
 
-/** Starts the server with its data in `folder`, and creates the bucket. */
+/** Starts the server with its data in `directory`, and creates the bucket. */
 export async function startVersityGateway(
-  folder: string,
+  directory: string,
   bucket: string,
   { accessKey, secretKey }: { accessKey: string; secretKey: string },
 ): Promise<VersityGateway> {
-  const [objects, notes] = [path.join(folder, 'objects'), path.join(folder, 'notes')];
+  const [objects, notes] = [path.join(directory, 'objects'), path.join(directory, 'notes')];
   mkdirSync(path.join(objects, bucket), { recursive: true });
   mkdirSync(notes);
   const port = await freePorts(1);
   // Uses sidecar files for object metadata, because not every file system supports extended attributes.
-  const words = ['--port', `127.0.0.1:${port}`, 'posix', '--sidecar', notes, objects];
-  const child = spawn('versitygw', words, {
+  const args = ['--port', `127.0.0.1:${port}`, 'posix', '--sidecar', notes, objects];
+  const child = spawn('versitygw', args, {
     env: { ...process.env, ROOT_ACCESS_KEY: accessKey, ROOT_SECRET_KEY: secretKey },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let said = '';
-  for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (said += String(text)));
+  let printed = '';
+  for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const endpoint = `http://127.0.0.1:${port}`;
-  const giveUpAt = performance.now() + withinMs;
-  while (!(await answers(endpoint))) {
-    if (child.exitCode !== null || performance.now() > giveUpAt) {
+  const deadline = performance.now() + withinMs;
+  while (!(await responses(endpoint))) {
+    if (child.exitCode !== null || performance.now() > deadline) {
       child.kill('SIGKILL');
-      throw new Error(`versitygw does not answer: ${said}`);
+      throw new Error(`versitygw does not answer: ${printed}`);
     }
     await pause(50);
   }
@@ -52,7 +52,7 @@ export async function startVersityGateway(
 }
 
 /** Returns whether the server responds to an unauthenticated request, with any status. */
-function answers(endpoint: string): Promise<boolean> {
+function responses(endpoint: string): Promise<boolean> {
   return fetch(endpoint).then(
     () => true,
     () => false,

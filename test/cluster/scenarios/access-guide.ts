@@ -2,7 +2,7 @@
 import { readRepositoryFile, shellBlocks } from '../../support/code-blocks.js';
 import { run, waitFor } from '../commands.js';
 import type { Trial } from '../trial.js';
-import { recorded } from './installation.js';
+import { recordScenario } from './installation.js';
 
 const guide = 'docs/how-to/authentication.md';
 const heading = 'Grant a pod access';
@@ -19,7 +19,7 @@ function documentedScript(names: Record<'default' | 'shop' | 'kv', string>): str
 }
 
 export function accessGuide(trial: Trial): Promise<void> {
-  return recorded(trial, 'grant a pod access', '', async (row) => {
+  return recordScenario(trial, 'grant a pod access', '', async (row) => {
     const { kubernetes } = trial;
     const { namespace, release } = kubernetes;
     const shop = `${namespace}-shop`;

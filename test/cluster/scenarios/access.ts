@@ -6,10 +6,10 @@ import { readFile } from 'node:fs/promises';
 import { pause } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
 import type { Row, Trial } from '../trial.js';
-import { recorded } from './installation.js';
+import { recordScenario } from './installation.js';
 
-const visitorFile = 'test/support/external-client.mjs';
-const tokenFolder = '/var/run/kvorum';
+const externalClientFile = 'test/support/external-client.mjs';
+const tokenDirectory = '/var/run/kvorum';
 const accessName = 'visitor';
 const outWithinMs = 2_000;
 /** Allowance for the overhead of the two kubectl calls that the measurement includes. */
@@ -22,36 +22,41 @@ interface Answer {
   detail: string;
 }
 
-export function rights(trial: Trial): Promise<void> {
-  return recorded(trial, 'permissions of a pod', `revoked within ${outWithinMs / 1_000} s`, async (row) => {
-    const { kubernetes, installation } = trial;
-    const elsewhere = new Kubernetes(`${kubernetes.namespace}-visitor`, kubernetes.release);
-    const { namespace } = elsewhere;
-    try {
-      await kubernetes.kubectl([
-        'patch',
-        'kv',
-        kubernetes.release,
-        '--type=merge',
-        `--patch=${mode('enforce')}`,
-      ]);
-      await elsewhere.kubectl(['apply', '--filename=-'], {
-        input: visitorPod(namespace, installation.image),
-      });
-      await elsewhere.kubectl(['wait', 'pod/visitor', '--for=condition=Ready', '--timeout=60s']);
-      await visit(row, kubernetes, elsewhere);
-    } finally {
-      await kubernetes.kubectl([
-        'patch',
-        'kv',
-        kubernetes.release,
-        '--type=merge',
-        `--patch=${mode('open')}`,
-      ]);
-      await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--ignore-not-found']);
-      await elsewhere.kubectl(['delete', 'namespace', namespace, '--wait=false']);
-    }
-  });
+export function accessControl(trial: Trial): Promise<void> {
+  return recordScenario(
+    trial,
+    'permissions of a pod',
+    `revoked within ${outWithinMs / 1_000} s`,
+    async (row) => {
+      const { kubernetes, installation } = trial;
+      const elsewhere = new Kubernetes(`${kubernetes.namespace}-visitor`, kubernetes.release);
+      const { namespace } = elsewhere;
+      try {
+        await kubernetes.kubectl([
+          'patch',
+          'kv',
+          kubernetes.release,
+          '--type=merge',
+          `--patch=${mode('enforce')}`,
+        ]);
+        await elsewhere.kubectl(['apply', '--filename=-'], {
+          input: externalClientPod(namespace, installation.image),
+        });
+        await elsewhere.kubectl(['wait', 'pod/visitor', '--for=condition=Ready', '--timeout=60s']);
+        await visit(row, kubernetes, elsewhere);
+      } finally {
+        await kubernetes.kubectl([
+          'patch',
+          'kv',
+          kubernetes.release,
+          '--type=merge',
+          `--patch=${mode('open')}`,
+        ]);
+        await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--ignore-not-found']);
+        await elsewhere.kubectl(['delete', 'namespace', namespace, '--wait=false']);
+      }
+    },
+  );
 }
 
 function mode(auth: string): string {
@@ -59,31 +64,31 @@ function mode(auth: string): string {
 }
 
 async function visit(row: Row, kubernetes: Kubernetes, elsewhere: Kubernetes): Promise<void> {
-  const input = await readFile(visitorFile, 'utf8');
+  const input = await readFile(externalClientFile, 'utf8');
   const url = `http://${kubernetes.release}.${kubernetes.namespace}`;
-  const visitor = async (...task: string[]): Promise<unknown> => {
-    const command = ['node', '--input-type=module', '-', url, `${tokenFolder}/token`, ...task];
+  const runExternalClient = async (...task: string[]): Promise<unknown> => {
+    const command = ['node', '--input-type=module', '-', url, `${tokenDirectory}/token`, ...task];
     return JSON.parse(await elsewhere.kubectl(['exec', '--stdin', 'visitor', '--', ...command], { input }));
   };
-  const expectAnswer = (what: string, { status, detail }: Answer, wanted: number, words: string) => {
-    if (status !== wanted || !detail.includes(words)) row.problems.push(`${what}: ${status} ${detail}`);
+  const expectAnswer = (what: string, { status, detail }: Answer, desired: number, args: string) => {
+    if (status !== desired || !detail.includes(args)) row.problems.push(`${what}: ${status} ${detail}`);
   };
-  await visitor('until', '4');
-  const [nobody, known] = (await visitor('ask')) as [Answer, Answer];
-  expectAnswer('without a token', nobody, 401, 'serviceAccountToken');
+  await runExternalClient('until', '4');
+  const [anonymous, known] = (await runExternalClient('ask')) as [Answer, Answer];
+  expectAnswer('without a token', anonymous, 401, 'serviceAccountToken');
   expectAnswer('with a token', known, 403, 'may not write "visitor/1"');
   await kubernetes.kubectl(['apply', '--filename=-'], { input: accessFor(kubernetes, elsewhere.namespace) });
-  await visitor('until', '2');
-  const out = visitor('watch') as Promise<Answer & { watching: number }>;
+  await runExternalClient('until', '2');
+  const out = runExternalClient('watch') as Promise<Answer & { watching: number }>;
   await pause(watchMs);
   const deletedAt = performance.now();
   await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--wait=false']);
-  const { watching, ...refused } = await out;
-  const tookMs = performance.now() - deletedAt;
+  const { watching, ...rejected } = await out;
+  const elapsedMs = performance.now() - deletedAt;
   if (watching !== 200) row.problems.push(`the watch started with ${watching}`);
-  expectAnswer('after its permission was revoked', refused, 403, 'may not write');
-  row.isPromiseKept = tookMs <= outWithinMs + commandMs;
-  row.remarks.push(`revoked after ${Math.round(tookMs)} ms, including kubectl latency`);
+  expectAnswer('after its permission was revoked', rejected, 403, 'may not write');
+  row.isPromiseKept = elapsedMs <= outWithinMs + commandMs;
+  row.remarks.push(`revoked after ${Math.round(elapsedMs)} ms, including kubectl latency`);
 }
 
 function accessFor({ release }: Kubernetes, namespace: string): string {
@@ -99,7 +104,7 @@ function accessFor({ release }: Kubernetes, namespace: string): string {
   });
 }
 
-function visitorPod(namespace: string, image: string): string {
+function externalClientPod(namespace: string, image: string): string {
   const serviceAccountToken = { audience: 'kvorum', expirationSeconds: 600, path: 'token' };
   const spec = {
     containers: [
@@ -107,7 +112,7 @@ function visitorPod(namespace: string, image: string): string {
         name: 'main',
         image,
         command: ['node', '-e', 'setInterval(() => 0, 1e6)'],
-        volumeMounts: [{ name: 'token', mountPath: tokenFolder }],
+        volumeMounts: [{ name: 'token', mountPath: tokenDirectory }],
       },
     ],
     volumes: [{ name: 'token', projected: { sources: [{ serviceAccountToken }] } }],

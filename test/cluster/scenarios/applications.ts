@@ -9,20 +9,20 @@ import { exportedRows } from '../../system/client/exported-rows.js';
 import { run } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { scaleTo, upgradeWorkers } from './planned-changes.js';
-import { recorded } from './installation.js';
+import { recordScenario } from './installation.js';
 import { losePower } from './node-loss.js';
 
 const rows = 5_000;
 
 export function applications(trial: Trial): Promise<void> {
-  return recorded(trial, 'watch, lock, counter, import', 'nothing missed or lost', async (row) => {
+  return recordScenario(trial, 'watch, lock, counter, import', 'nothing missed or lost', async (row) => {
     const { kubernetes } = trial;
     const { namespace, release } = kubernetes;
     const { endpoints, fetch } = await findCluster({ namespace, cluster: release }, 30_000);
-    const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-rows-'));
-    const file = path.join(folder, 'rows');
+    const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-rows-'));
+    const file = path.join(directory, 'rows');
     await writeFile(file, exportedRows(rows));
-    const place = ['--kube', '--namespace', namespace, '--cluster', release, '--timeout', '50s'];
+    const target = ['--kube', '--namespace', namespace, '--cluster', release, '--timeout', '50s'];
     const done = async (what: string, act: () => Promise<unknown>) => {
       const startedAt = performance.now();
       await act();
@@ -33,8 +33,8 @@ export function applications(trial: Trial): Promise<void> {
       const { problems, ...counts } = await runApplications({
         store: connect(endpoints, { fetch, timeoutMs: 50_000 }),
         rows,
-        importRows: () => run(process.execPath, ['dist/cli/main.js', 'import', file, ...place]),
-        harm: async () => {
+        importRows: () => run(process.execPath, ['dist/cli/main.js', 'import', file, ...target]),
+        injectFault: async () => {
           await done('upgrade', () => upgradeWorkers(trial));
           for (const workers of [6, 4]) await done(`to ${workers} workers`, () => scaleTo(trial, workers));
           await done('power lost', () => losePower(trial));
@@ -43,7 +43,7 @@ export function applications(trial: Trial): Promise<void> {
       row.problems.push(...problems);
       row.remarks.push(`${counts.writes} writes, ${counts.counted} increments, ${counts.imports} imports`);
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     }
   });
 }

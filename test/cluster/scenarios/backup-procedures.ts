@@ -20,11 +20,11 @@ import { repositoryRoot } from '../../support/code-blocks.js';
 import { helmProgram } from '../../support/optional-dependencies.js';
 import { pause, run, waitFor } from '../commands.js';
 import { deployS3 } from '../s3-pod.js';
-import { imageValues, openEntry, type Trial } from '../trial.js';
+import { imageValues, insecureClientValues, type Trial } from '../trial.js';
 import { backUp } from './backup-target.js';
 import { removeCluster } from './disaster-recovery.js';
-import { recorded } from './installation.js';
-import { importRows, keptRows, readRows, storeKeptRows } from './bulk-transfer.js';
+import { recordScenario } from './installation.js';
+import { importRows, generateRows, readRows, storeGeneratedRows } from './bulk-transfer.js';
 
 const stepMsMax = 600_000;
 const rowCount = 200;
@@ -43,20 +43,20 @@ function set(...values: string[]): string[] {
 }
 
 export function backupProcedures(trial: Trial): Promise<void> {
-  return recorded(trial, 'documented backup procedures', 'all data', async (row) => {
-    const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-procedures-'));
+  return recordScenario(trial, 'documented backup procedures', 'all data', async (row) => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-procedures-'));
     try {
-      await symlink(path.join(repositoryRoot, 'charts'), path.join(folder, 'charts'));
-      const procedures = new Procedures(trial, folder);
+      await symlink(path.join(repositoryRoot, 'charts'), path.join(directory, 'charts'));
+      const procedures = new Procedures(trial, directory);
       for (const step of steps) {
-        trial.say(`  ${step}`);
+        trial.log(`  ${step}`);
         await procedures[step]();
       }
       const blocks = classifiedBlocks().filter(({ coverage }) => coverage === 'kubernetes');
       for (const { id } of blocks) if (!procedures.used.has(id)) row.problems.push(`"${id}" was not run`);
       row.remarks.push(`${procedures.used.size} code blocks`);
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     }
   });
 }
@@ -69,7 +69,7 @@ class Procedures {
 
   constructor(
     private readonly trial: Trial,
-    private readonly folder: string,
+    private readonly directory: string,
   ) {}
 
   async install(): Promise<void> {
@@ -82,11 +82,11 @@ class Procedures {
     const { endpoint, credentials } = await deployS3(trial);
     this.endpoint = endpoint;
     const variables = Object.entries(credentials).map(([name, value]) => `${name}=${value}\n`);
-    await writeFile(path.join(this.folder, 'aws.env'), variables.join(''));
+    await writeFile(path.join(this.directory, 'aws.env'), variables.join(''));
     await this.paste(this.block('credentialsSecret'));
     await trial.helmUpgrade(shape);
     await trial.kubernetes.waitUntilSettled(stepMsMax);
-    await storeKeptRows(trial, 'users/', rowCount);
+    await storeGeneratedRows(trial, 'users/', rowCount);
   }
 
   async enableBackups(): Promise<void> {
@@ -108,7 +108,7 @@ class Procedures {
 
   async restoreKeys(): Promise<void> {
     const time = await timeBetweenWrites();
-    const deletions = keptRows('users/', 0, rowCount).map(([key]) => ({ key, deleted: true }));
+    const deletions = generateRows('users/', 0, rowCount).map(([key]) => ({ key, deleted: true }));
     await importRows(this.trial, deletions);
     const dryRun = this.block('restoreObject', { time });
     await this.restoreObject(dryRun);
@@ -123,7 +123,7 @@ class Procedures {
     await backUp(kubernetes, uniqueName());
     await removeCluster(kubernetes);
     const image = [...imageValues(installation.image), '--set', 'image.pullPolicy=IfNotPresent'];
-    const options = [...image, ...openEntry, ...installation.values, ...this.bucket('restore')];
+    const options = [...image, ...insecureClientValues, ...installation.values, ...this.bucket('restore')];
     await this.paste(this.block('restoringInstall'), options);
     await kubernetes.waitUntilSettled(stepMsMax);
     await this.paste(inlineCode('kubectl get kv'));
@@ -133,7 +133,7 @@ class Procedures {
   async encrypt(): Promise<void> {
     const { trial } = this;
     const { identity, recipient } = await generateAgeKeyPair();
-    await writeFile(path.join(this.folder, 'backup-key.txt'), `${identity}\n`);
+    await writeFile(path.join(this.directory, 'backup-key.txt'), `${identity}\n`);
     await this.paste(this.block('keySecret'));
     await trial.helmUpgrade([
       ...(await this.values('encryptionValues', { recipient })),
@@ -143,11 +143,11 @@ class Procedures {
     const name = uniqueName();
     await backUp(trial.kubernetes, name);
     const { status } = await trial.kubernetes.get<{ status: { id: string } }>('kvorumbackup', name);
-    await storeKeptRows(trial, 'logged/', rowCount);
+    await storeGeneratedRows(trial, 'logged/', rowCount);
     // No status shows the latest restore point, so this waits for several of them.
     await pause(6 * logEverySeconds * 1_000);
     this.point = { backupName: status.id, time: await timeBetweenWrites() };
-    await storeKeptRows(trial, 'too-late/', rowCount);
+    await storeGeneratedRows(trial, 'too-late/', rowCount);
     await pause(6 * logEverySeconds * 1_000);
   }
 
@@ -207,7 +207,7 @@ class Procedures {
 
   /** Returns the Helm options that apply a block of values. */
   private async values(id: BlockId, values: ExampleValues): Promise<string[]> {
-    const file = path.join(this.folder, `${id}.yaml`);
+    const file = path.join(this.directory, `${id}.yaml`);
     await writeFile(file, this.block(id, values));
     return ['--values', file];
   }
@@ -229,7 +229,7 @@ class Procedures {
       kubectl() { command kubectl --namespace "$NAMESPACE" "$@"; }
       helm() { command "$HELM" "$@" --namespace "$NAMESPACE" "\${options[@]}"; }\n${commands}`;
     const environment = {
-      FOLDER: this.folder,
+      FOLDER: this.directory,
       NAMESPACE: this.trial.kubernetes.namespace,
       HELM: helmProgram,
     };
@@ -250,7 +250,7 @@ class Procedures {
   private async expectRows(prefix: string, count: number): Promise<void> {
     const rows = await waitFor(`an export of ${prefix}`, stepMsMax, () => readRows(this.trial, prefix));
     const found = new Map(rows.map(({ key, value }) => [key, value]));
-    const wrong = keptRows(prefix, 0, count).filter(([key, value]) => found.get(key) !== value);
+    const wrong = generateRows(prefix, 0, count).filter(([key, value]) => found.get(key) !== value);
     if (found.size !== count || wrong.length > 0)
       throw new Error(
         `${prefix} has ${found.size} keys instead of ${count}; ${wrong.length} are missing or differ`,

@@ -5,7 +5,7 @@ import type { Kubernetes } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
 /** A backup target in the format of the Helm value `cluster.backup`. */
-export interface BackupPlace {
+export interface TestBackupTarget {
   target: { persistentVolumeClaim: { claimName: string } } | { s3: Record<string, string> };
   credentials?: { secretName: string };
 }
@@ -15,7 +15,7 @@ const secretName = 'backup-credentials';
 const credentials = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 
 /** Creates an empty backup target: a PVC that belongs to no Helm release, or a new prefix in the bucket. */
-export async function backupPlace({ kubernetes, installation }: Trial): Promise<BackupPlace> {
+export async function createBackupTarget({ kubernetes, installation }: Trial): Promise<TestBackupTarget> {
   const name = `backups-${Date.now().toString(36)}`;
   const text = installation.disaster.target;
   // The namespace may not exist yet, because this can run before the installation.
@@ -31,8 +31,8 @@ export async function backupPlace({ kubernetes, installation }: Trial): Promise<
   if (spec === null || !('s3' in spec))
     throw new Error(`${text} is not a bucket URL: expected s3://BUCKET/PREFIX`);
   const within = describeTarget({ s3: { ...spec.s3, bucket: 'b' } }).slice('s3://b'.length);
-  const place = { ...spec.s3, prefix: `${within}/${name}`.replace(/^\//, '') };
-  const s3 = Object.fromEntries(Object.entries(place).filter(([, value]) => value !== ''));
+  const target = { ...spec.s3, prefix: `${within}/${name}`.replace(/^\//, '') };
+  const s3 = Object.fromEntries(Object.entries(target).filter(([, value]) => value !== ''));
   const stringData = Object.fromEntries(credentials.map((key) => [key, process.env[key] ?? '']));
   if (Object.values(stringData).includes('')) return { target: { s3 } };
   await apply(kubernetes, { apiVersion: 'v1', kind: 'Secret', metadata: { name: secretName }, stringData });
@@ -50,9 +50,9 @@ export async function backUp(kubernetes: Kubernetes, name: string): Promise<void
       'kvorumbackup',
       name,
     );
-    const told = `${status?.phase ?? 'no status'}: ${status?.message ?? ''}`;
-    if (['Completed', 'Partial', 'Failed'].includes(status?.phase ?? '')) return told;
-    throw new Error(told);
+    const summary = `${status?.phase ?? 'no status'}: ${status?.message ?? ''}`;
+    if (['Completed', 'Partial', 'Failed'].includes(status?.phase ?? '')) return summary;
+    throw new Error(summary);
   });
   if (!phase.startsWith('Completed')) throw new Error(`the backup is ${phase}`);
 }

@@ -1,7 +1,7 @@
 /** Imports and exports keys in bulk through the Service, from the load generator's pod. */
 import { waitFor } from '../commands.js';
 import { parseVersion } from '../load-history.js';
-import type { FoundRow } from '../restored-state.js';
+import type { RestoredRow } from '../restored-state.js';
 import type { Trial } from '../trial.js';
 
 /** Maximum number of rows per import request. */
@@ -30,13 +30,13 @@ const exportProgram = `
   await pipeline(response.body, process.stdout);`;
 
 /** Returns the generated keys and values for the indexes from `from` up to, but excluding, `to`. */
-export function keptRows(prefix: string, from: number, to: number): [key: string, value: string][] {
+export function generateRows(prefix: string, from: number, to: number): [key: string, value: string][] {
   return Array.from({ length: to - from }, (_, at) => [`${prefix}${from + at}`, `kept-${from + at}`]);
 }
 
-export async function storeKeptRows(trial: Trial, prefix: string, count: number): Promise<void> {
+export async function storeGeneratedRows(trial: Trial, prefix: string, count: number): Promise<void> {
   for (let from = 0; from < count; from += rowsMax) {
-    const rows = keptRows(prefix, from, Math.min(from + rowsMax, count));
+    const rows = generateRows(prefix, from, Math.min(from + rowsMax, count));
     await importRows(
       trial,
       rows.map(([key, value]) => ({ key, value })),
@@ -51,17 +51,17 @@ export async function importRows(trial: Trial, rows: readonly object[]): Promise
 }
 
 /** Exports all keys with the prefix. */
-export async function readRows(trial: Trial, prefix: string): Promise<FoundRow[]> {
+export async function readRows(trial: Trial, prefix: string): Promise<RestoredRow[]> {
   const lines = (await inPod(trial, exportProgram, [prefix])).trimEnd().split('\n');
   const rows = lines.map((line) => JSON.parse(line) as ExportedRow);
   if (rows.pop()?.end !== true) throw new Error('the export was truncated');
   return rows.map(({ key, value, version }) => ({ key, value, version: parseVersion(`"${version}"`) }));
 }
 
-async function inPod(trial: Trial, program: string, words: string[], input?: string): Promise<string> {
+async function inPod(trial: Trial, program: string, args: string[], input?: string): Promise<string> {
   const { host, port } = await trial.serviceTarget();
   const { podName } = await trial.loadOnSomeNode();
-  const command = ['node', '--input-type=module', '--eval', program, `http://${host}:${port}`, ...words];
+  const command = ['node', '--input-type=module', '--eval', program, `http://${host}:${port}`, ...args];
   const options = { timeoutMs: readMsMax, ...(input === undefined ? {} : { input }) };
   return trial.kubernetes.kubectl(['exec', '--stdin', podName, '--', ...command], options);
 }

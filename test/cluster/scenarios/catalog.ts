@@ -3,23 +3,23 @@
  */
 import type { Fault } from '../commands.js';
 import type { Trial } from '../trial.js';
-import { rights } from './access.js';
+import { accessControl } from './access.js';
 import { accessGuide } from './access-guide.js';
 import { applications } from './applications.js';
 import { backupProcedures } from './backup-procedures.js';
-import { careless } from './misbehaving-clients.js';
+import { misbehavingClients } from './misbehaving-clients.js';
 import { kubectlKvorum } from './command-line.js';
-import { closing } from './enable-security.js';
-import { keyChanged, strangers } from './cluster-key.js';
-import { brokenUpgrade, controlPlaneDown, earlierRelease, grow } from './planned-changes.js';
+import { enableSecurity } from './enable-security.js';
+import { keyRotation, unauthenticatedPeers } from './cluster-key.js';
+import { brokenUpgrade, controlPlaneDown, earlierRelease, expandVolumes } from './planned-changes.js';
 import { paused, rollback, scale, upgrade } from './planned-changes.js';
-import { everythingBurns } from './disaster-recovery.js';
+import { disasterRecovery } from './disaster-recovery.js';
 import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';
-import { cutOff, goneForGood, powerLost, powerLostWithOperator } from './node-loss.js';
-import { olderOperator } from './crd-downgrade.js';
+import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
+import { crdDowngrade } from './crd-downgrade.js';
 import { operatorsKilled } from './operator-loss.js';
-import { ringAndVolumeDeleted, volumeFromBefore, volumesSwapped } from './wrong-volumes.js';
+import { ringAndVolumeDeleted, staleVolume, volumesSwapped } from './wrong-volumes.js';
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
 
 export interface Scenario {
@@ -38,42 +38,42 @@ export const scenarios: Scenario[] = [
   { name: 'helm-test', needs: [], run: helmTest },
   { name: 'documented-commands', needs: [], run: pastedCommands },
   { name: 'kubectl-kvorum', needs: [], run: kubectlKvorum },
-  { name: 'unauthenticated-peers', needs: [], run: strangers },
+  { name: 'unauthenticated-peers', needs: [], run: unauthenticatedPeers },
   { name: 'access-guide', needs: [], run: accessGuide },
-  { name: 'access-control', needs: [], run: rights },
+  { name: 'access-control', needs: [], run: accessControl },
   { name: 'pod-deleted', needs: [], run: podDeleted, isRepeated: true },
   { name: 'process-killed', needs: ['NODE_EXEC'], run: processKilled, isRepeated: true },
   { name: 'volume-deleted', needs: [], run: volumeDeleted, isRepeated: true },
   { name: 'volumes-swapped', needs: [], run: volumesSwapped },
-  { name: 'stale-volume', needs: ['NODE_EXEC'], run: volumeFromBefore },
+  { name: 'stale-volume', needs: ['NODE_EXEC'], run: staleVolume },
   { name: 'ring-and-volume-deleted', needs: [], run: ringAndVolumeDeleted },
   { name: 'upgrade', needs: [], run: upgrade, isRepeated: true },
   { name: 'rollback', needs: [], run: rollback },
-  { name: 'misbehaving-clients', needs: [], run: careless },
+  { name: 'misbehaving-clients', needs: [], run: misbehavingClients },
   { name: 'broken-upgrade', needs: [], run: brokenUpgrade },
   { name: 'scale', needs: [], run: scale, isRepeated: true },
   { name: 'applications', needs: ['NODE_KILL', 'NODE_START'], run: applications },
   { name: 'paused', needs: [], run: paused },
-  { name: 'expand-volumes', needs: [], run: grow },
+  { name: 'expand-volumes', needs: [], run: expandVolumes },
   { name: 'operators-killed', needs: ['NODE_EXEC'], run: operatorsKilled },
-  { name: 'power-loss', needs: ['NODE_KILL', 'NODE_START'], run: powerLost, isRepeated: true },
-  { name: 'power-loss-with-operator', needs: ['NODE_KILL', 'NODE_START'], run: powerLostWithOperator },
-  { name: 'network-partition', needs: ['NODE_CUT', 'NODE_HEAL'], run: cutOff, isRepeated: true },
+  { name: 'power-loss', needs: ['NODE_KILL', 'NODE_START'], run: powerLoss, isRepeated: true },
+  { name: 'power-loss-with-operator', needs: ['NODE_KILL', 'NODE_START'], run: powerLossWithOperator },
+  { name: 'network-partition', needs: ['NODE_CUT', 'NODE_HEAL'], run: networkPartition, isRepeated: true },
   { name: 'control-plane-down', needs: ['API_STOP', 'API_START'], run: controlPlaneDown },
   {
     name: 'permanent-node-loss',
     needs: ['NODE_KILL', 'NODE_DELETE', 'NODE_START'],
-    run: goneForGood,
+    run: permanentNodeLoss,
     isRepeated: true,
   },
-  { name: 'key-rotation', needs: [], run: keyChanged },
-  { name: 'enable-security', needs: [], run: closing },
+  { name: 'key-rotation', needs: [], run: keyRotation },
+  { name: 'enable-security', needs: [], run: enableSecurity },
   { name: 'reinstall', needs: [], run: reinstall },
-  { name: 'disaster-recovery', needs: [], run: everythingBurns },
+  { name: 'disaster-recovery', needs: [], run: disasterRecovery },
   { name: 'backup-procedures', needs: [], run: backupProcedures },
   // These two install their own clusters, in other namespaces. The second also removes the main one.
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
-  { name: 'crd-downgrade', needs: [], run: olderOperator },
+  { name: 'crd-downgrade', needs: [], run: crdDowngrade },
   // Removes the cluster and installs a new one with the earlier release.
   { name: 'earlier-release', needs: [], run: earlierRelease },
 ];

@@ -8,7 +8,7 @@ import { pause, waitFor } from '../commands.js';
 import { Kubernetes, type PodView } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
-const strangerFile = 'test/support/peer-attacker.mjs';
+const attackerFile = 'test/support/peer-attacker.mjs';
 const peerPort = 7_400;
 /**
  * Time allowed for kubelets to propagate a changed Secret to the pods, and for every process to reload it.
@@ -22,18 +22,19 @@ function restartsOf(pods: readonly PodView[]): string {
 }
 
 /** Sends known attacks to the peer ports from an unprivileged pod in another namespace. */
-export function strangers(trial: Trial): Promise<void> {
+export function unauthenticatedPeers(trial: Trial): Promise<void> {
   return trial.underLoad('unauthenticated peers in another namespace', { failsNothing: true }, async () => {
     const { kubernetes } = trial;
     const elsewhere = new Kubernetes(`${kubernetes.namespace}-stranger`, kubernetes.release);
     const before = await kubernetes.pods('worker');
-    const harmedAt = performance.now();
+    const faultAt = performance.now();
     try {
-      const told = await visit(trial, elsewhere, before);
+      const summary = await visit(trial, elsewhere, before);
       const after = await kubernetes.pods('worker');
-      const problems = told.answered === 0 ? [] : [`unauthenticated peers received ${told.answered} bytes`];
+      const problems =
+        summary.answered === 0 ? [] : [`unauthenticated peers received ${summary.answered} bytes`];
       if (restartsOf(after) !== restartsOf(before)) problems.push('workers were restarted');
-      return { harmedAt, problems, remarks: [`${told.spoke} attacks, ${told.answered} bytes received`] };
+      return { faultAt, problems, remarks: [`${summary.spoke} attacks, ${summary.answered} bytes received`] };
     } finally {
       await elsewhere.kubectl(['delete', 'namespace', elsewhere.namespace, '--wait=false']);
     }
@@ -69,13 +70,13 @@ async function visit(
   const command = ['node', '--input-type=module', '-', clusterId, `http://${addresses[0] ?? ''}:8080`];
   const ports = addresses.map((address) => `${address}:${peerPort}`);
   const output = await elsewhere.kubectl(['exec', '--stdin', 'stranger', '--', ...command, ...ports], {
-    input: await readFile(strangerFile, 'utf8'),
+    input: await readFile(attackerFile, 'utf8'),
   });
   return JSON.parse(output) as { spoke: number; answered: number };
 }
 
 /** Rotates the cluster key as documented: adds the new key above the old one, then removes the old one. */
-export async function changeClusterKey(kubernetes: Kubernetes): Promise<void> {
+export async function rotateClusterKey(kubernetes: Kubernetes): Promise<void> {
   const secret = `${kubernetes.release}-cluster-key`;
   const { data } = await kubernetes.get<{ data: { keys: string } }>('secret', secret);
   const [old = ''] = Buffer.from(data.keys, 'base64').toString().split('\n');
@@ -88,11 +89,11 @@ export async function changeClusterKey(kubernetes: Kubernetes): Promise<void> {
 }
 
 /** Rotates the cluster key, then checks that a restarted worker joins with the new key. */
-export function keyChanged(trial: Trial): Promise<void> {
+export function keyRotation(trial: Trial): Promise<void> {
   return trial.underLoad('cluster key changed', { failsNothing: true }, async () => {
     const { kubernetes } = trial;
-    const harmedAt = performance.now();
-    await changeClusterKey(kubernetes);
+    const faultAt = performance.now();
+    await rotateClusterKey(kubernetes);
     const [pod] = await kubernetes.pods('worker');
     const name = pod?.metadata.name ?? '';
     await kubernetes.kubectl(['delete', 'pod', name, '--wait=false']);
@@ -101,6 +102,6 @@ export function keyChanged(trial: Trial): Promise<void> {
       const isNew = found !== undefined && found.metadata.uid !== pod?.metadata.uid;
       return isNew && (await kubernetes.isFullyReplicated()) ? true : undefined;
     });
-    return { harmedAt };
+    return { faultAt };
   });
 }

@@ -11,7 +11,7 @@ import { clientCases, runCase } from '../../system/client/cases.js';
 import { exportedRows } from '../../system/client/exported-rows.js';
 import { pause, run } from '../commands.js';
 import type { Trial } from '../trial.js';
-import { recorded } from './installation.js';
+import { recordScenario } from './installation.js';
 
 const page = 'docs/tutorials/kubernetes-quickstart.md';
 const command = 'kubectl kvorum ';
@@ -25,7 +25,7 @@ const afterwardsMs = 2_000;
 const replicationTimeoutMs = 300_000;
 
 export function kubectlKvorum(trial: Trial): Promise<void> {
-  return recorded(trial, 'kubectl kvorum', 'nothing lost', async (row) => {
+  return recordScenario(trial, 'kubectl kvorum', 'nothing lost', async (row) => {
     const { namespace, release } = trial.kubernetes;
     row.remarks.push(`${await pasteLines(namespace, release)} lines of ${page}`);
     const { endpoints, fetch } = await findCluster({ namespace, cluster: release }, 30_000);
@@ -36,7 +36,7 @@ export function kubectlKvorum(trial: Trial): Promise<void> {
       });
     }
     const kv = connect(endpoints, { fetch, timeoutMs: 50_000 }).collection(`lanes ${Date.now()}/`);
-    const place = ['--kube', '--namespace', namespace, '--cluster', release, '--timeout', '50s'];
+    const target = ['--kube', '--namespace', namespace, '--cluster', release, '--timeout', '50s'];
     let isOver = false;
     const deletePods = async () => {
       for (const url of endpoints) {
@@ -45,7 +45,7 @@ export function kubectlKvorum(trial: Trial): Promise<void> {
       }
     };
     const { written, lost, untold } = await writeMeanwhile(kv, () =>
-      Promise.all([importRows(place, () => isOver), deletePods().finally(() => (isOver = true))]),
+      Promise.all([importRows(target, () => isOver), deletePods().finally(() => (isOver = true))]),
     );
     row.remarks.push(`${written} writes, and imports of ${rows} rows, while each pod was deleted`);
     if (lost > 0) row.problems.push(`${lost} of ${written} writes are missing`);
@@ -54,16 +54,16 @@ export function kubectlKvorum(trial: Trial): Promise<void> {
 }
 
 /** Imports the same rows repeatedly until `isOver` returns true, then verifies them. */
-async function importRows(place: readonly string[], isOver: () => boolean): Promise<void> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-rows-'));
-  const file = path.join(folder, 'rows');
-  const kvorum = (...words: string[]) => run(process.execPath, ['dist/cli/main.js', ...words, ...place]);
+async function importRows(target: readonly string[], isOver: () => boolean): Promise<void> {
+  const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-rows-'));
+  const file = path.join(directory, 'rows');
+  const kvorum = (...args: string[]) => run(process.execPath, ['dist/cli/main.js', ...args, ...target]);
   try {
     await writeFile(file, exportedRows(rows));
     while (!isOver()) await kvorum('import', file);
     await kvorum('verify', file, '--live');
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   }
 }
 
@@ -74,36 +74,36 @@ async function importRows(place: readonly string[], isOver: () => boolean): Prom
 async function pasteLines(namespace: string, release: string): Promise<number> {
   const lines = (await readFile(page, 'utf8')).split('\n').filter((line) => line.startsWith(command));
   if (lines.length === 0) throw new Error(`${page} has no lines to paste`);
-  const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-bin-'));
+  const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-bin-'));
   try {
-    await symlink(path.resolve('tools/scripts/kubectl-kvorum.mjs'), path.join(folder, 'kubectl-kvorum'));
-    const environment = { PATH: `${folder}:${process.env.PATH ?? ''}` };
-    const place = `--namespace ${namespace} --cluster ${release} `;
+    await symlink(path.resolve('tools/scripts/kubectl-kvorum.mjs'), path.join(directory, 'kubectl-kvorum'));
+    const environment = { PATH: `${directory}:${process.env.PATH ?? ''}` };
+    const target = `--namespace ${namespace} --cluster ${release} `;
     for (const line of lines) {
-      await run('bash', ['-c', line.replace(command, command + place)], { environment });
+      await run('bash', ['-c', line.replace(command, command + target)], { environment });
     }
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   }
   return lines.length;
 }
 
 /**
- * Writes continuously while `harm` runs; a failed write fails the scenario. Then counts the writes that
+ * Writes continuously while `injectFault` runs; a failed write fails the scenario. Then counts the writes that
  * cannot be read back or that the watch did not deliver.
  */
 async function writeMeanwhile(
   kv: Collection<string>,
-  harm: () => Promise<unknown>,
+  injectFault: () => Promise<unknown>,
 ): Promise<{ written: number; lost: number; untold: number }> {
   let isOver = false;
   let written = 0;
   let lost = 0;
-  const told = new Set<string>();
+  const summary = new Set<string>();
   const ending = new AbortController();
   const follow = async () => {
     for await (const change of watch(kv, { initial: true, signal: ending.signal }))
-      if (change.type === 'put') told.add(change.key);
+      if (change.type === 'put') summary.add(change.key);
   };
   const following = follow().catch(() => undefined);
   const lane = async (_: unknown, number: number) => {
@@ -118,11 +118,11 @@ async function writeMeanwhile(
   };
   const disturb = async () => {
     await pause(writingMs);
-    await harm();
+    await injectFault();
     await pause(afterwardsMs);
   };
   await Promise.all([disturb().finally(() => (isOver = true)), ...Array.from({ length: lanes }, lane)]);
   ending.abort();
   await following;
-  return { written, lost, untold: written - told.size };
+  return { written, lost, untold: written - summary.size };
 }

@@ -3,8 +3,8 @@ import { crdRevision } from '../../../operator/kubernetes/custom-resource-defini
 import { pause, waitFor } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
 import { Trial, type Row } from '../trial.js';
-import { backUp, backupPlace } from './backup-target.js';
-import { recorded } from './installation.js';
+import { backUp, createBackupTarget } from './backup-target.js';
+import { recordScenario } from './installation.js';
 
 const timeoutMs = 300_000;
 /** An unprotected cluster accepts anonymous requests well within this time. */
@@ -14,11 +14,11 @@ const small = ['cluster.workers=3', 'cluster.partitions=4', 'operator.replicas=1
 export const settings = (...values: string[]) => values.flatMap((value) => ['--set', value]);
 
 /** Returns a trial for a separate installation, in a namespace whose name ends with `suffix`. */
-export function separateTrial({ kubernetes, installation, say }: Trial, suffix: string): Trial {
+export function separateTrial({ kubernetes, installation, log }: Trial, suffix: string): Trial {
   return new Trial(
     new Kubernetes(`${kubernetes.namespace}-${suffix}`, kubernetes.release),
     installation,
-    say,
+    log,
   );
 }
 
@@ -29,8 +29,8 @@ export async function uninstall({ kubernetes }: Trial): Promise<void> {
   await kubernetes.kubectl(['delete', 'namespace', namespace, '--ignore-not-found'], { timeoutMs });
 }
 
-export function olderOperator(trial: Trial): Promise<void> {
-  return recorded(
+export function crdDowngrade(trial: Trial): Promise<void> {
+  return recordScenario(
     trial,
     'CRD downgrade by an older operator',
     'authentication and backups unchanged',
@@ -39,7 +39,7 @@ export function olderOperator(trial: Trial): Promise<void> {
       try {
         // An operator left by a previous scenario would restore the CRD that must stay outdated.
         await uninstall(trial);
-        trial.forgetLoad();
+        trial.resetLoad();
         const upgrade = await installUpgraded(own);
         const { image, chart } = trial.installation.earlier;
         const tiny = settings('cluster.workers=1', 'cluster.replicationFactor=1', 'cluster.partitions=1');
@@ -68,7 +68,7 @@ export function olderOperator(trial: Trial): Promise<void> {
 async function installUpgraded(own: Trial): Promise<(...values: string[]) => Promise<void>> {
   const { kubernetes, installation } = own;
   const { earlier, image, chart } = installation;
-  const place = await backupPlace(own);
+  const target = await createBackupTarget(own);
   await own.helmUpgrade(
     ['--wait', '--force-conflicts', ...settings(...small)],
     earlier.image,
@@ -80,7 +80,7 @@ async function installUpgraded(own: Trial): Promise<(...values: string[]) => Pro
   await waitForCrd(kubernetes, 'current');
   // Plaintext lets `anonymousPut` reach the authentication check.
   const secured = settings('cluster.clients.auth=enforce', 'cluster.clients.tls=optional');
-  const backup = ['--set-json', `cluster.backup=${JSON.stringify(place)}`];
+  const backup = ['--set-json', `cluster.backup=${JSON.stringify(target)}`];
   const upgrade = (...values: string[]) =>
     own.helmUpgrade([...settings(...small, ...values), ...backup], image, chart, secured);
   await upgrade();

@@ -6,48 +6,48 @@ import { helm, pause, waitFor } from '../commands.js';
 import { historyOf } from '../load-history.js';
 import type { Kubernetes } from '../kubernetes.js';
 import type { Load, LoadPlan } from '../load.js';
-import { judgeRestored } from '../restored-state.js';
+import { checkRestoredState } from '../restored-state.js';
 import type { HistoryCall } from '../../simulation/checkers/history.js';
 import type { Trial } from '../trial.js';
-import { backupPlace, backUp } from './backup-target.js';
-import { cleared, recorded } from './installation.js';
-import { keptRows, readRows, storeKeptRows } from './bulk-transfer.js';
+import { createBackupTarget, backUp } from './backup-target.js';
+import { waitForUninstall, recordScenario } from './installation.js';
+import { generateRows, readRows, storeGeneratedRows } from './bulk-transfer.js';
 
 const installMsMax = 180_000;
 const restoreMsMax = 600_000;
 /** Time allowed on a busy host for all files of a restore point to reach the backup target. */
-const markMsMax = 15_000;
+const cutMsMax = 15_000;
 /** Duration of the writes that are older than the allowed loss window, and therefore must be restored. */
-const judgedMs = 5_000;
+const checkedMs = 5_000;
 const afterwardsMs = 4_000;
 /** Enough keys that every second of the last minutes is represented by the final write to some key. */
 const loadKeys = 500;
 
-export function everythingBurns(trial: Trial): Promise<void> {
+export function disasterRecovery(trial: Trial): Promise<void> {
   const { keys, logEverySeconds } = trial.installation.disaster;
-  const lossMsMax = logEverySeconds * 1_000 + markMsMax;
+  const lossMsMax = logEverySeconds * 1_000 + cutMsMax;
   const promise = `≤ ${logEverySeconds} s lost`;
-  return recorded(trial, 'total cluster loss and restore', promise, async (row) => {
+  return recordScenario(trial, 'total cluster loss and restore', promise, async (row) => {
     const { kubernetes } = trial;
-    const place = await backupPlace(trial);
-    const backup = jsonValue('backup', { ...place, logArchive: { interval: `${logEverySeconds}s` } });
+    const target = await createBackupTarget(trial);
+    const backup = jsonValue('backup', { ...target, logArchive: { interval: `${logEverySeconds}s` } });
     await trial.helmUpgrade(backup);
     await kubernetes.waitUntilReplicated(installMsMax);
     const load = await trial.loadOnSomeNode();
     const plan = { ...(await trial.plan()), keys: loadKeys };
     const prefix = `load/${plan.name}/`;
-    await storeKeptRows(trial, `${prefix}kept/`, keys);
+    await storeGeneratedRows(trial, `${prefix}kept/`, keys);
     const before = await underWrites(load, plan, async () => {
       await backUp(kubernetes, plan.name);
-      await pause(lossMsMax + judgedMs);
-      await burn(kubernetes);
+      await pause(lossMsMax + checkedMs);
+      await destroyCluster(kubernetes);
     });
-    await cleared(kubernetes);
+    await waitForUninstall(kubernetes);
     await deleteVolumes(kubernetes);
 
     const startedAt = performance.now();
     const sinceThenS = () => Math.round((performance.now() - startedAt) / 100) / 10;
-    const { target: source, credentials } = place;
+    const { target: source, credentials } = target;
     await trial.helmUpgrade([...backup, ...jsonValue('restore', { source, credentials })]);
     await waitFor('the cluster to serve again', restoreMsMax, () => readRows(trial, `${prefix}kept/0`));
     const servedAfterS = sinceThenS();
@@ -59,8 +59,8 @@ export function everythingBurns(trial: Trial): Promise<void> {
     await load.start({ ...plan, targets, valuePrefix: `${plan.name}-again` });
     await pause(afterwardsMs);
     const after = historyOf(await load.stop());
-    const settled = new Map(keptRows(`${prefix}kept/`, 0, keys));
-    const { problems, lostMs, lostWrites } = judgeRestored({ before, settled, found, after, lossMsMax });
+    const settled = new Map(generateRows(`${prefix}kept/`, 0, keys));
+    const { problems, lostMs, lostWrites } = checkRestoredState({ before, settled, found, after, lossMsMax });
     row.problems.push(...problems);
     row.requests = before.length + after.length;
     row.replicatedAfterS = replicatedAfterS;
@@ -89,7 +89,7 @@ function jsonValue(field: string, value: object): string[] {
 /**
  * Deletes the release, its pods and its volumes without a grace period, so that no more data can be archived.
  */
-async function burn(kubernetes: Kubernetes): Promise<void> {
+async function destroyCluster(kubernetes: Kubernetes): Promise<void> {
   const { namespace, release } = kubernetes;
   await helm(['uninstall', release, '--namespace', namespace]);
   const selector = `--selector=app.kubernetes.io/instance=${release}`;
@@ -102,7 +102,7 @@ export async function removeCluster(kubernetes: Kubernetes): Promise<void> {
   const { namespace, release } = kubernetes;
   if ((await helm(['list', '--namespace', namespace, '--short'])).split('\n').includes(release)) {
     await helm(['uninstall', release, '--namespace', namespace]);
-    await cleared(kubernetes);
+    await waitForUninstall(kubernetes);
   }
   await deleteVolumes(kubernetes);
 }

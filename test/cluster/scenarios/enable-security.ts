@@ -5,13 +5,13 @@
  */
 import { pause, waitFor } from '../commands.js';
 import type { Trial } from '../trial.js';
-import { changeClusterKey } from './cluster-key.js';
+import { rotateClusterKey } from './cluster-key.js';
 
 const spreadMsMax = 240_000;
 /** Time allowed for kubelets to propagate a changed Secret to the pods, and for every worker to reload it. */
 const certificateSpreadMs = 120_000;
 
-export function closing(trial: Trial): Promise<void> {
+export function enableSecurity(trial: Trial): Promise<void> {
   return trial.underLoad(
     'auth and TLS enabled, then disabled',
     { failsNothing: true, retries: 1 },
@@ -19,7 +19,7 @@ export function closing(trial: Trial): Promise<void> {
       const { kubernetes } = trial;
       const { namespace, release } = kubernetes;
       const load = await trial.loadOnSomeNode();
-      const harmedAt = performance.now();
+      const faultAt = performance.now();
       const reach = async (auth: string, tls: string, reason: string) => {
         await trial.helmUpgrade([
           ...['--set', `cluster.clients.auth=${auth}`],
@@ -33,17 +33,17 @@ export function closing(trial: Trial): Promise<void> {
       };
       await reach('permissive', 'optional', 'ClientAuthNotEnforced');
       await waitFor('a client using TLS', spreadMsMax, async () => {
-        await load.speak(`${release}.${namespace}`);
+        await load.setProtocol(`${release}.${namespace}`);
         return true;
       });
       await reach('enforce', 'required', 'AuthAndTLSEnforced');
       await kubernetes.kubectl(['delete', 'secret', `${release}-tls`]);
       await pause(certificateSpreadMs);
-      await changeClusterKey(kubernetes);
+      await rotateClusterKey(kubernetes);
       await reach('permissive', 'optional', 'ClientAuthNotEnforced');
-      await load.speak();
+      await load.setProtocol();
       await reach('disabled', 'none', 'ClientAuthNotEnforced');
-      return { harmedAt };
+      return { faultAt };
     },
   );
 }

@@ -8,22 +8,22 @@ import type { Kubernetes } from '../kubernetes.js';
 import { newRow, type Row, type Trial } from '../trial.js';
 
 const installTimeoutMs = 180_000;
-const installPromiseMs = 90_000;
+const installTargetMs = 90_000;
 /**
  * Time allowed for Kubernetes to garbage-collect a release. A worker exits within its 30 s grace period, but
  * after an API server outage a pod can remain listed for more than 90 s.
  */
 const clearingTimeoutMs = 240_000;
-const handbooks = ['README.md', 'docs/tutorials/kubernetes-quickstart.md'];
+const guides = ['README.md', 'docs/tutorials/kubernetes-quickstart.md'];
 
 /** Runs a scenario without the load generator, and records its result as a row of the table. */
-export async function recorded(
+export async function recordScenario(
   trial: Trial,
   scenario: string,
   promise: string,
   act: (row: Row) => Promise<void>,
 ): Promise<void> {
-  trial.say(`${scenario} …`);
+  trial.log(`${scenario} …`);
   const row = newRow(scenario, promise);
   trial.rows.push(row);
   try {
@@ -31,21 +31,21 @@ export async function recorded(
   } catch (error) {
     row.problems.push(error instanceof Error ? error.message : String(error));
   }
-  await trial.tell(row);
+  await trial.printRow(row);
 }
 
 export function install(trial: Trial): Promise<void> {
-  return recorded(trial, 'install', `≤ ${installPromiseMs / 1_000} s`, async (row) => {
+  return recordScenario(trial, 'install', `≤ ${installTargetMs / 1_000} s`, async (row) => {
     const startedAt = performance.now();
     await trial.helmUpgrade(['--wait', '--timeout', '3m']);
     const returnedAfterMs = performance.now() - startedAt;
     await trial.kubernetes.waitUntilReplicated(installTimeoutMs);
-    const tookMs = performance.now() - startedAt;
+    const elapsedMs = performance.now() - startedAt;
     const available = await trial.kubernetes.condition('Available');
     if (available?.status !== 'True') row.problems.push('fully replicated but not Available');
     await checkSpread(trial, row);
-    row.replicatedAfterS = Math.round(tookMs / 100) / 10;
-    row.isPromiseKept = tookMs <= installPromiseMs;
+    row.replicatedAfterS = Math.round(elapsedMs / 100) / 10;
+    row.isPromiseKept = elapsedMs <= installTargetMs;
     row.remarks.push(`helm returned after ${Math.round(returnedAfterMs / 100) / 10} s`);
   });
 }
@@ -55,13 +55,13 @@ async function checkSpread({ kubernetes }: Trial, row: Row): Promise<void> {
   const nodes = await kubernetes.nodeNames();
   const homes = (await kubernetes.pods('worker')).map(({ spec }) => spec.nodeName ?? '');
   const counts = nodes.map((node) => homes.filter((home) => home === node).length);
-  const told = `workers by node: ${counts.join(', ')}`;
-  if (Math.max(...counts) > Math.ceil(homes.length / nodes.length)) row.problems.push(told);
-  else row.remarks.push(told);
+  const summary = `workers by node: ${counts.join(', ')}`;
+  if (Math.max(...counts) > Math.ceil(homes.length / nodes.length)) row.problems.push(summary);
+  else row.remarks.push(summary);
 }
 
 export function helmTest(trial: Trial): Promise<void> {
-  return recorded(trial, 'helm test', '', async () => {
+  return recordScenario(trial, 'helm test', '', async () => {
     const { namespace, release } = trial.kubernetes;
     await helm(['test', release, '--namespace', namespace, '--timeout', '3m']);
   });
@@ -69,7 +69,7 @@ export function helmTest(trial: Trial): Promise<void> {
 
 /** Runs the documentation's curl commands for `localhost:8080` through a port-forward. */
 export function pastedCommands(trial: Trial): Promise<void> {
-  return recorded(trial, 'port-forward and curl', '', async (row) => {
+  return recordScenario(trial, 'port-forward and curl', '', async (row) => {
     const { namespace, release } = trial.kubernetes;
     const port = '18080';
     const forward = spawn('kubectl', ['-n', namespace, 'port-forward', `svc/${release}`, `${port}:80`], {
@@ -79,16 +79,16 @@ export function pastedCommands(trial: Trial): Promise<void> {
       await waitFor('the port-forward', 20_000, async () => {
         return (await fetch(`http://localhost:${port}/readyz`)).ok ? true : undefined;
       });
-      for (const handbook of handbooks) {
-        const lines = (await readFile(handbook, 'utf8'))
+      for (const guide of guides) {
+        const lines = (await readFile(guide, 'utf8'))
           .split('\n')
           .filter((line) => line.startsWith('curl ') && line.includes('localhost:8080'));
-        if (lines.length < 2) throw new Error(`${handbook} has no curl lines to paste`);
+        if (lines.length < 2) throw new Error(`${guide} has no curl lines to paste`);
         for (const line of lines) {
           const command = line.replaceAll('localhost:8080', `localhost:${port}`);
           await run('bash', ['-c', command.replace('curl ', 'curl -sSf ')]);
         }
-        row.remarks.push(`${lines.length} lines of ${handbook}`);
+        row.remarks.push(`${lines.length} lines of ${guide}`);
       }
       const greeting = await (await fetch(`http://localhost:${port}/v1/kv/greeting`)).text();
       if (greeting !== 'hello') row.problems.push(`the greeting is '${greeting}'`);
@@ -99,13 +99,13 @@ export function pastedCommands(trial: Trial): Promise<void> {
 }
 
 export function reinstall(trial: Trial): Promise<void> {
-  return recorded(trial, 'uninstall, reinstall', 'all data', async (row) => {
+  return recordScenario(trial, 'uninstall, reinstall', 'all data', async (row) => {
     const { kubernetes } = trial;
     const { namespace, release } = kubernetes;
     const stored = await throughService(trial, 'PUT', 200);
     await helm(['uninstall', release, '--namespace', namespace, '--wait', '--timeout', '2m']);
     const uninstalledAt = performance.now();
-    await cleared(kubernetes);
+    await waitForUninstall(kubernetes);
     row.remarks.push(
       `all objects deleted ${Math.round((performance.now() - uninstalledAt) / 1_000)} s after helm returned`,
     );
@@ -122,7 +122,7 @@ export function reinstall(trial: Trial): Promise<void> {
 }
 
 /** Resolves when only the volumes of the release remain. */
-export async function cleared(kubernetes: Kubernetes): Promise<void> {
+export async function waitForUninstall(kubernetes: Kubernetes): Promise<void> {
   const kinds =
     'all,configmaps,leases,poddisruptionbudgets,serviceaccounts,roles,rolebindings,kvorumclusters';
   await waitFor('only volumes to remain', clearingTimeoutMs, async () => {

@@ -10,11 +10,11 @@ import type { Action, Trial } from '../trial.js';
 const clientsFile = 'tools/bench/programs/misbehaving-clients.mjs';
 const podName = 'careless';
 /** Duration of one run of the misbehaving clients. They are restarted until the rollout is complete. */
-const spellSeconds = 30;
+const phaseSeconds = 30;
 const rolloutMsMax = 600_000;
 const operatorPort = 8_080;
 
-export function careless(trial: Trial): Promise<void> {
+export function misbehavingClients(trial: Trial): Promise<void> {
   const expectation = { failsNothing: true, mayBeRefused: true, retries: 1 };
   return trial.underLoad('misbehaving clients, workers replaced', expectation, async () => {
     const { kubernetes, installation } = trial;
@@ -33,9 +33,9 @@ export function careless(trial: Trial): Promise<void> {
 async function replaceWorkers(trial: Trial): Promise<Action> {
   const { kubernetes, installation } = trial;
   const failedOverBefore = await failedOver(kubernetes);
-  const harmedAt = performance.now();
+  const faultAt = performance.now();
   let rounds = 0;
-  while (rounds === 0 || performance.now() - harmedAt < installation.misbehavingMinutes * 60_000) {
+  while (rounds === 0 || performance.now() - faultAt < installation.misbehavingMinutes * 60_000) {
     rounds += 1;
     const before = await kubernetes.pods('worker');
     await trial.helmUpgrade(['--set-string', `cluster.pod.annotations.round=${Date.now()}`]);
@@ -46,9 +46,9 @@ async function replaceWorkers(trial: Trial): Promise<Action> {
     await kubernetes.waitUntilReplicated(rolloutMsMax);
   }
   const failovers = (await failedOver(kubernetes)) - failedOverBefore;
-  const seconds = Math.round((performance.now() - harmedAt) / 1_000);
+  const seconds = Math.round((performance.now() - faultAt) / 1_000);
   const problems = failovers === 0 ? [] : [`${failovers} partitions failed over`];
-  return { harmedAt, problems, remarks: [`workers replaced ${rounds} × in ${seconds} s`] };
+  return { faultAt, problems, remarks: [`workers replaced ${rounds} × in ${seconds} s`] };
 }
 
 function isNew({ metadata }: PodView, before: readonly PodView[]): boolean {
@@ -73,7 +73,7 @@ class CarelessClients {
 
   private async goOn(): Promise<void> {
     const input = await readFile(clientsFile, 'utf8');
-    const command = ['node', '--input-type=module', '-', 'misbehaving', String(spellSeconds), this.url];
+    const command = ['node', '--input-type=module', '-', 'misbehaving', String(phaseSeconds), this.url];
     while (!this.isOver) {
       await this.kubernetes.kubectl(['exec', '--stdin', podName, '--', ...command], { input });
       await pause(100);

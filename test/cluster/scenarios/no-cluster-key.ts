@@ -1,13 +1,13 @@
 /** An operator that cannot create the cluster key Secret starts no workers until it can. */
 import { waitFor } from '../commands.js';
 import type { Trial } from '../trial.js';
-import { recorded } from './installation.js';
+import { recordScenario } from './installation.js';
 import { separateTrial, settings, uninstall } from './crd-downgrade.js';
 
 const timeoutMs = 180_000;
 
 export function noClusterKey(trial: Trial): Promise<void> {
-  return recorded(trial, 'no cluster key', 'no workers', async (row) => {
+  return recordScenario(trial, 'no cluster key', 'no workers', async (row) => {
     const own = separateTrial(trial, 'no-key');
     const { kubernetes } = own;
     try {

@@ -2,8 +2,8 @@
  * Scenarios for planned changes (upgrades, rollbacks, scaling, volume expansion, pausing) and for a
  * Kubernetes control plane outage. None of these may cause a request to fail.
  */
-import { helm, inflict, pause, waitFor } from '../commands.js';
-import { someWorker } from '../fault-targets.js';
+import { helm, injectFault, pause, waitFor } from '../commands.js';
+import { selectWorker } from '../fault-targets.js';
 import { isReady } from '../kubernetes.js';
 import type { Action, Trial } from '../trial.js';
 
@@ -19,8 +19,8 @@ function watchUnready(trial: Trial): { stop: () => Promise<number> } {
     while (!over.signal.aborted) {
       const pods = await trial.kubernetes.pods('worker').catch(() => null);
       const cluster = await trial.kubernetes.cluster().catch(() => null);
-      const wanted = cluster?.spec.workers ?? 0;
-      if (pods !== null) worst = Math.max(worst, wanted - pods.filter(isReady).length);
+      const desired = cluster?.spec.workers ?? 0;
+      if (pods !== null) worst = Math.max(worst, desired - pods.filter(isReady).length);
       await pause(500);
     }
   })();
@@ -80,7 +80,7 @@ async function rollOut(
   begin: (image: string) => Promise<void>,
 ): Promise<Action & { problems: string[]; remarks: string[] }> {
   const unready = watchUnready(trial);
-  const harmedAt = performance.now();
+  const faultAt = performance.now();
   try {
     await begin(image);
     await waitForImage(trial, image);
@@ -89,8 +89,8 @@ async function rollOut(
   }
   const worst = await unready.stop();
   const problems = worst > 1 ? [`${worst} workers were not ready at the same time`] : [];
-  const tookS = Math.round((performance.now() - harmedAt) / 1_000);
-  return { harmedAt, problems, remarks: [`${tookS} s, at most ${worst} not ready`] };
+  const elapsedSeconds = Math.round((performance.now() - faultAt) / 1_000);
+  return { faultAt, problems, remarks: [`${elapsedSeconds} s, at most ${worst} not ready`] };
 }
 
 /**
@@ -104,7 +104,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
   await kubernetes.kubectl(['delete', 'namespace', kubernetes.namespace, '--ignore-not-found'], {
     timeoutMs: 240_000,
   });
-  trial.forgetLoad();
+  trial.resetLoad();
   await trial.helmUpgrade(['--wait', '--timeout', '3m'], earlier.image, earlier.chart);
   const steps = [
     { image, chart, to: 'upgrade' },
@@ -115,20 +115,20 @@ export async function earlierRelease(trial: Trial): Promise<void> {
     'earlier release: upgrade, rollback, upgrade',
     { failsNothing: true, retries: 1 },
     async () => {
-      const harmedAt = performance.now();
+      const faultAt = performance.now();
       const problems: string[] = [];
-      const remarks: string[] = [];
+      const notes: string[] = [];
       for (const step of steps) {
         const outcome = await rollOut(trial, step.image, (to) => trial.helmUpgrade([], to, step.chart));
         problems.push(...outcome.problems);
-        remarks.push(...outcome.remarks.map((remark) => `${step.to}: ${remark}`));
+        notes.push(...outcome.remarks.map((note) => `${step.to}: ${note}`));
         // The load generator needs anonymous plaintext access. Any other reason indicates a problem with peers.
         await waitFor(`${step.to}: Secured has the reason ClientAuthNotEnforced`, rolloutMsMax, async () =>
           (await kubernetes.condition('Secured'))?.reason === 'ClientAuthNotEnforced' ? true : undefined,
         );
         await kubernetes.waitUntilReplicated(300_000);
       }
-      return { harmedAt, problems, remarks };
+      return { faultAt, problems, remarks: notes };
     },
   );
 }
@@ -137,7 +137,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
 export function brokenUpgrade(trial: Trial): Promise<void> {
   return trial.underLoad('broken image, then a working one', { failsNothing: true, retries: 1 }, async () => {
     const { kubernetes, installation } = trial;
-    const harmedAt = performance.now();
+    const faultAt = performance.now();
     const repository = installation.image.slice(0, installation.image.lastIndexOf(':'));
     await trial.helmUpgrade([], `${repository}:does-not-exist`);
     const message = await waitFor('the status to report the failure', 180_000, async () => {
@@ -151,29 +151,29 @@ export function brokenUpgrade(trial: Trial): Promise<void> {
     await waitForImage(trial, installation.image);
     const problems =
       ready < spec.workers - 1 ? [`only ${ready} workers were ready under the broken image`] : [];
-    return { harmedAt, problems, remarks: [message.slice(0, 160)] };
+    return { faultAt, problems, remarks: [message.slice(0, 160)] };
   });
 }
 
 /**
  * Increases the volume size. Either all PVCs request the new size, or the status explains why they cannot.
  */
-export function grow(trial: Trial): Promise<void> {
+export function expandVolumes(trial: Trial): Promise<void> {
   return trial.underLoad('volume expansion', { failsNothing: true, retries: 0 }, async () => {
     const { kubernetes } = trial;
     const size = '11Gi';
-    const harmedAt = performance.now();
+    const faultAt = performance.now();
     await trial.helmUpgrade(['--set', `cluster.storage.size=${size}`]);
-    const remark = await waitFor('volume expansion, or the reason for its failure', 60_000, async () => {
+    const note = await waitFor('volume expansion, or the reason for its failure', 60_000, async () => {
       const { items } = await kubernetes.get<ClaimList>('pvc');
-      const asked = items.filter(({ spec }) => spec.resources.requests.storage === size).length;
-      if (asked > 0 && asked === items.length) return `${asked} PVCs request ${size}`;
+      const requested = items.filter(({ spec }) => spec.resources.requests.storage === size).length;
+      if (requested > 0 && requested === items.length) return `${requested} PVCs request ${size}`;
       const { status, message } = (await kubernetes.condition('Degraded')) ?? {};
       return status === 'True' && message?.includes(`cannot be expanded to ${size}`) === true
         ? message
         : undefined;
     });
-    return { harmedAt, remarks: [remark.slice(0, 200)] };
+    return { faultAt, remarks: [note.slice(0, 200)] };
   });
 }
 
@@ -189,8 +189,8 @@ export function paused(trial: Trial): Promise<void> {
     await trial.helmUpgrade(['--set', 'cluster.paused=true', '--set', 'cluster.workers=5']);
     await pause(5_000);
     const before = await kubernetes.pods('worker');
-    const { metadata } = await someWorker(kubernetes);
-    const harmedAt = performance.now();
+    const { metadata } = await selectWorker(kubernetes);
+    const faultAt = performance.now();
     await kubernetes.deletePod(metadata.name);
     await pause(10_000);
     const after = await kubernetes.pods('worker');
@@ -199,7 +199,7 @@ export function paused(trial: Trial): Promise<void> {
     if (images.size !== 1) problems.push(`images ${[...images].join(', ')} while paused`);
     await trial.helmUpgrade(['--set', 'cluster.paused=false']);
     await waitForImage(trial, installation.image);
-    return { harmedAt, problems };
+    return { faultAt, problems };
   });
 }
 
@@ -214,23 +214,23 @@ export async function scaleTo({ kubernetes }: Trial, workers: number): Promise<v
 
 export function scale(trial: Trial): Promise<void> {
   return trial.underLoad('scale 4 → 6 → 4', { failsNothing: true, retries: 0 }, async () => {
-    const harmedAt = performance.now();
-    const remarks: string[] = [];
+    const faultAt = performance.now();
+    const notes: string[] = [];
     for (const workers of [6, 4]) {
       const startedAt = performance.now();
       await scaleTo(trial, workers);
-      remarks.push(`to ${workers}: ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+      notes.push(`to ${workers}: ${Math.round((performance.now() - startedAt) / 1_000)} s`);
     }
-    return { harmedAt, remarks };
+    return { faultAt, remarks: notes };
   });
 }
 
 export function controlPlaneDown(trial: Trial): Promise<void> {
   return trial.underLoad('API server down for 60 s', { failsNothing: true }, async () => {
-    const harmedAt = performance.now();
-    await inflict('API_STOP');
+    const faultAt = performance.now();
+    await injectFault('API_STOP');
     await pause(controlPlaneDownMs);
-    await inflict('API_START');
-    return { harmedAt };
+    await injectFault('API_START');
+    return { faultAt };
   });
 }

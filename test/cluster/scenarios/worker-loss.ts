@@ -1,6 +1,6 @@
 /** Scenarios for the loss of a worker's pod, process or volume. */
 import { waitFor } from '../commands.js';
-import { killProcessOf, someWorker } from '../fault-targets.js';
+import { killPodProcess, selectWorker } from '../fault-targets.js';
 import type { Trial } from '../trial.js';
 
 interface Claims {
@@ -11,19 +11,19 @@ const processLossMsMax = 2_000;
 
 export function podDeleted(trial: Trial): Promise<void> {
   return trial.underLoad('pod force-deleted', { unavailableMsMax: processLossMsMax }, async () => {
-    const { metadata } = await someWorker(trial.kubernetes);
-    const harmedAt = performance.now();
+    const { metadata } = await selectWorker(trial.kubernetes);
+    const faultAt = performance.now();
     await trial.kubernetes.deletePod(metadata.name);
-    return { harmedAt, remarks: [metadata.name] };
+    return { faultAt, remarks: [metadata.name] };
   });
 }
 
 export function processKilled(trial: Trial): Promise<void> {
   return trial.underLoad('kill -9 of a worker', { unavailableMsMax: processLossMsMax }, async () => {
-    const pod = await someWorker(trial.kubernetes);
-    const harmedAt = performance.now();
-    await killProcessOf(pod);
-    return { harmedAt, remarks: [`${pod.metadata.name} on ${pod.spec.nodeName ?? '?'}`] };
+    const pod = await selectWorker(trial.kubernetes);
+    const faultAt = performance.now();
+    await killPodProcess(pod);
+    return { faultAt, remarks: [`${pod.metadata.name} on ${pod.spec.nodeName ?? '?'}`] };
   });
 }
 
@@ -31,14 +31,14 @@ export function processKilled(trial: Trial): Promise<void> {
 export function volumeDeleted(trial: Trial): Promise<void> {
   return trial.underLoad("a worker's volume deleted", { unavailableMsMax: processLossMsMax }, async () => {
     const { kubernetes } = trial;
-    const { metadata } = await someWorker(kubernetes);
+    const { metadata } = await selectWorker(kubernetes);
     const before = (await kubernetes.get<Claims>('pvc')).items.find((claim) =>
       claim.metadata.name.endsWith(metadata.name),
     );
     if (before === undefined) throw new Error(`${metadata.name} has no PVC`);
     const { name, uid } = before.metadata;
     await kubernetes.kubectl(['delete', 'pvc', name, '--wait=false']);
-    const harmedAt = performance.now();
+    const faultAt = performance.now();
     await kubernetes.deletePod(metadata.name);
     await waitFor('another volume', 90_000, async () => {
       const { items } = await kubernetes.get<Claims>('pvc');
@@ -46,6 +46,6 @@ export function volumeDeleted(trial: Trial): Promise<void> {
         ? true
         : undefined;
     });
-    return { harmedAt, remarks: [metadata.name] };
+    return { faultAt, remarks: [metadata.name] };
   });
 }

@@ -3,7 +3,7 @@
  * while the ring is also deleted.
  */
 import { pause, waitFor } from '../commands.js';
-import { onProcessOf, someWorker } from '../fault-targets.js';
+import { runOnPodProcess, selectWorker } from '../fault-targets.js';
 import type { Kubernetes } from '../kubernetes.js';
 import type { Trial } from '../trial.js';
 
@@ -23,25 +23,25 @@ export function volumesSwapped(trial: Trial): Promise<void> {
     const names = [workers - 2, workers - 1].map((ordinal) => `${kubernetes.release}-worker-${ordinal}`);
     // Pauses the operator, so that it does not revert the manual changes.
     await trial.helmUpgrade(['--set', 'cluster.paused=true']);
-    const harmedAt = performance.now();
+    const faultAt = performance.now();
     await exchangeClaims(kubernetes, names, workers);
-    const remarks: string[] = [];
+    const notes: string[] = [];
     for (const [index, name] of names.entries()) {
       const owner = names[1 - index] ?? '';
-      remarks.push(
+      notes.push(
         await waitFor(`${name} to report the owner of its data directory`, 120_000, () =>
-          complaint(kubernetes, name, owner),
+          warning(kubernetes, name, owner),
         ),
       );
     }
     await exchangeClaims(kubernetes, names, workers);
     await trial.helmUpgrade(['--set', 'cluster.paused=false']);
-    return { harmedAt, remarks };
+    return { faultAt, remarks: notes };
   });
 }
 
 /** Returns the worker's log line that reports the volume's real owner, or undefined if there is none yet. */
-async function complaint(kubernetes: Kubernetes, name: string, owner: string): Promise<string | undefined> {
+async function warning(kubernetes: Kubernetes, name: string, owner: string): Promise<string | undefined> {
   for (const which of [[], ['--previous']]) {
     const text = await kubernetes.kubectl(['logs', name, ...which]).catch(() => '');
     const line = text.split('\n').find((one) => one.includes(`belongs to ${owner}`));
@@ -102,18 +102,18 @@ const files = '{log,table}.db*';
 const writtenSinceMs = 10_000;
 
 /** Rolls back one worker's files by ten seconds of writes, while all other workers keep running. */
-export function volumeFromBefore(trial: Trial): Promise<void> {
+export function staleVolume(trial: Trial): Promise<void> {
   return trial.underLoad('a volume rolled back to a stale state', {}, async () => {
-    const pod = await someWorker(trial.kubernetes);
+    const pod = await selectWorker(trial.kubernetes);
     const data = '/proc/$pid/root/data';
     const copy = `mkdir -p ${data}/before && cp -a ${data}/${files} ${data}/before/`;
-    await onProcessOf(pod, `kill -STOP $pid && ${copy} && kill -CONT $pid`);
+    await runOnPodProcess(pod, `kill -STOP $pid && ${copy} && kill -CONT $pid`);
     await pause(writtenSinceMs);
-    const harmedAt = performance.now();
+    const faultAt = performance.now();
     const restore = `rm ${data}/${files} && mv ${data}/before/* ${data}/`;
     // The process keeps its open files; only the next process sees the restored ones.
-    await onProcessOf(pod, `kill -STOP $pid && ${restore} && kill -9 $pid`);
-    return { harmedAt, remarks: [pod.metadata.name] };
+    await runOnPodProcess(pod, `kill -STOP $pid && ${restore} && kill -9 $pid`);
+    return { faultAt, remarks: [pod.metadata.name] };
   });
 }
 
@@ -124,11 +124,11 @@ export function volumeFromBefore(trial: Trial): Promise<void> {
 export function ringAndVolumeDeleted(trial: Trial): Promise<void> {
   return trial.underLoad("the ring's ConfigMap and a volume deleted", {}, async () => {
     const { kubernetes } = trial;
-    const { metadata } = await someWorker(kubernetes);
-    const harmedAt = performance.now();
+    const { metadata } = await selectWorker(kubernetes);
+    const faultAt = performance.now();
     const ring = `configmap/${kubernetes.release}-ring`;
     await kubernetes.kubectl(['delete', ring, `pvc/data-${metadata.name}`, '--wait=false']);
     await kubernetes.deletePod(metadata.name);
-    return { harmedAt, remarks: [metadata.name] };
+    return { faultAt, remarks: [metadata.name] };
   });
 }

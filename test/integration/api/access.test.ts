@@ -11,10 +11,10 @@ import {
 } from '../../../platform/access/internal-token.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
-import { checkReply, kvPath, problemIn } from './openapi-validator.js';
+import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
-const [shop, reader, stranger] = [generateToken(), generateToken(), generateToken()];
+const [shop, reader, outsider] = [generateToken(), generateToken(), generateToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 const audit = { level: 'none', append: () => undefined } as const;
 const keys = new ClusterKeys();
@@ -50,10 +50,10 @@ const get = (path: string, headers: Record<string, string> = {}) => api.fetch(pa
 
 describe('a worker with access control', () => {
   it('rejects a request without a valid token and explains how to get one', async () => {
-    for (const headers of [{}, { Authorization: 'Basic eDp5' }, bearer(stranger), bearer('kv_short')]) {
+    for (const headers of [{}, { Authorization: 'Basic eDp5' }, bearer(outsider), bearer('kv_short')]) {
       const response = await get('/v1/kv/shop%2F1', headers);
       expect(response.headers.get('WWW-Authenticate')).toBe('Bearer');
-      const problem = await problemIn('GET', kvPath, response);
+      const problem = await parseProblem('GET', kvPath, response);
       expect(problem).toMatchObject({ status: 401, code: 'unauthenticated', applied: 'nothing' });
       expect(problem.detail).toContain(`Create a token with 'kvorum token new'`);
     }
@@ -61,7 +61,7 @@ describe('a worker with access control', () => {
 
   it('names the authenticated identity and the missing permission', async () => {
     const [path, headers] = ['/v1/kv/shopping', bearer(shop)];
-    const problem = await problemIn(
+    const problem = await parseProblem(
       'PUT',
       kvPath,
       await api.fetch(path, { method: 'PUT', body: '1', headers }),
@@ -69,9 +69,9 @@ describe('a worker with access control', () => {
     expect(problem).toMatchObject({ status: 403, code: 'forbidden', applied: 'nothing' });
     expect(problem.detail).toContain('Permission denied: shop via the token');
     expect(problem.detail).toContain('may not write "shopping"');
-    const listed = await problemIn('GET', '/v1/keys', await get('/v1/keys', headers));
+    const listed = await parseProblem('GET', '/v1/keys', await get('/v1/keys', headers));
     expect(listed.detail).toContain('who may not read all keys');
-    const status = await problemIn('GET', '/v1/status', await get('/v1/status', bearer(reader)));
+    const status = await parseProblem('GET', '/v1/status', await get('/v1/status', bearer(reader)));
     expect(status.detail).toContain('view the cluster status');
     expect(api.store.writes).toEqual([]);
   });
@@ -118,7 +118,7 @@ describe('a worker with access control', () => {
 
   it("returns the caller's identity and rules from whoami", async () => {
     const response = await get('/v1/whoami', bearer(reader));
-    const text = new TextDecoder().decode(await checkReply('GET', '/v1/whoami', response));
+    const text = new TextDecoder().decode(await validateResponse('GET', '/v1/whoami', response));
     expect(JSON.parse(text)).toEqual({
       subject: expect.stringContaining('readers via the token') as unknown,
       access: ['readers'],
@@ -129,7 +129,7 @@ describe('a worker with access control', () => {
   it('rejects a whole import if one row is not permitted', async () => {
     const rows = ['shop/1', 'other'].map((key) => JSON.stringify({ key, value: 'x' })).join('\n');
     const init = { method: 'PUT', body: rows, headers: bearer(shop) };
-    const problem = await problemIn('PUT', '/v1/import', await api.fetch('/v1/import?partial=true', init));
+    const problem = await parseProblem('PUT', '/v1/import', await api.fetch('/v1/import?partial=true', init));
     expect(problem).toMatchObject({ status: 403, code: 'forbidden' });
     expect(problem.detail).toContain('Line 2: ');
     expect(api.store.rows.size).toBe(0);
@@ -141,7 +141,11 @@ it('a worker without an access policy rejects all requests', async () => {
     {},
     { authorizer: new PolicyAuthorizer({ isInternal: () => true, audit }) },
   ).start();
-  const problem = await problemIn('GET', kvPath, await closed.fetch('/v1/kv/a', { headers: bearer(shop) }));
+  const problem = await parseProblem(
+    'GET',
+    kvPath,
+    await closed.fetch('/v1/kv/a', { headers: bearer(shop) }),
+  );
   expect(problem).toMatchObject({ status: 503, code: 'policy-not-loaded', retryable: true });
   await closed.stop();
 });
@@ -160,39 +164,39 @@ describe('permission revocation', () => {
   };
 
   it('closes an open watch', async () => {
-    const asked = get('/v1/watch?prefix=shop/', bearer(shop));
+    const requested = get('/v1/watch?prefix=shop/', bearer(shop));
     const watch = await watching();
     watch.sink.live();
-    const response = await asked;
+    const response = await requested;
     revoke();
     expect(await response.text()).toContain('event: synced');
     expect(watch.isStopped).toBe(true);
   });
 
   it('rejects a watch that has not sent its response headers yet', async () => {
-    const asked = get('/v1/watch?prefix=shop/', bearer(shop));
+    const requested = get('/v1/watch?prefix=shop/', bearer(shop));
     const watch = await watching();
     revoke();
     watch.sink.live();
-    expect((await asked).status).toBe(401);
+    expect((await requested).status).toBe(401);
     expect(watch.isStopped).toBe(true);
   });
 
   it('completes a pending long poll with no changes', async () => {
-    const asked = get('/v1/watch?prefix=shop/&wait=60', bearer(shop));
+    const requested = get('/v1/watch?prefix=shop/&wait=60', bearer(shop));
     const watch = await watching();
     watch.sink.live();
     revoke();
-    expect(await (await asked).json()).toMatchObject({ changes: [] });
+    expect(await (await requested).json()).toMatchObject({ changes: [] });
     expect(watch.isStopped).toBe(true);
   });
 
   it('completes a pending job claim without a job', async () => {
     const headers = bearer(shop);
-    const asked = api.fetch('/v1/claim?prefix=%7Bshop%7D/&ttl=60&wait=60', { method: 'POST', headers });
+    const requested = api.fetch('/v1/claim?prefix=%7Bshop%7D/&ttl=60&wait=60', { method: 'POST', headers });
     const watch = await watching();
     revoke();
-    expect((await asked).status).toBe(204);
+    expect((await requested).status).toBe(204);
     expect(watch.isStopped).toBe(true);
   });
 

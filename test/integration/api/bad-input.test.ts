@@ -1,6 +1,6 @@
 /** Tests invalid requests: each gets a clear error, applies nothing, and does not affect the next client. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals';
-import { kvPath, problemIn } from './openapi-validator.js';
+import { kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -88,7 +88,7 @@ describe('a key in the query', () => {
   it('returns 405 for an unsupported method', async () => {
     const response = await api.fetch('/v1/kv?key=a', { method: 'PATCH' });
     expect(response.headers.get('Allow')).toBe('GET, HEAD, PUT, POST, DELETE');
-    expect(await problemIn('PATCH', '/v1/kv', response)).toMatchObject({ status: 405 });
+    expect(await parseProblem('PATCH', '/v1/kv', response)).toMatchObject({ status: 405 });
   });
 });
 
@@ -96,7 +96,7 @@ describe('methods and paths', () => {
   it.each(['PATCH', 'OPTIONS', 'TRACEX'])('%s returns 405 with the allowed methods', async (method) => {
     const response = await api.fetch('/v1/kv/a', { method });
     expect(response.headers.get('Allow')).toBe('GET, HEAD, PUT, POST, DELETE');
-    expect(await problemIn(method, kvPath, response)).toMatchObject({
+    expect(await parseProblem(method, kvPath, response)).toMatchObject({
       status: 405,
       code: 'method-not-allowed',
     });
@@ -129,13 +129,13 @@ describe('query parameters', () => {
   ])('%s %s is rejected as %s', async (method, query, code, named) => {
     const body = method === 'PUT' ? 'x' : null;
     const response = await api.fetch(`/v1/kv/a${query}`, { method, body });
-    const problem = await problemIn(method, kvPath, response);
+    const problem = await parseProblem(method, kvPath, response);
     expect(problem).toMatchObject({ status: 400, code, applied: 'nothing' });
     expect(problem.detail).toContain(named);
   });
 
   it('are validated on status endpoints too', async () => {
-    expect(await problemIn('GET', '/v1/status', await api.fetch('/v1/status?x=1'))).toMatchObject({
+    expect(await parseProblem('GET', '/v1/status', await api.fetch('/v1/status?x=1'))).toMatchObject({
       status: 400,
       code: 'unknown-parameter',
     });
@@ -157,7 +157,7 @@ describe('header fields', () => {
     ['PUT', { 'Content-Encoding': 'gzip' }, 415, 'unsupported-media-type'],
   ])('%s with %j is rejected', async (method, headers, status, code) => {
     const response = await api.fetch('/v1/kv/a', { method, headers, body: method === 'PUT' ? 'x' : null });
-    expect(await problemIn(method, kvPath, response)).toMatchObject({ status, code, applied: 'nothing' });
+    expect(await parseProblem(method, kvPath, response)).toMatchObject({ status, code, applied: 'nothing' });
   });
 
   it('are rejected when duplicated', async () => {
@@ -202,7 +202,7 @@ describe('bodies', () => {
 
   it('over the limit get an error response even though the client keeps sending', async () => {
     const response = await api.put('a', 'x'.repeat(3_000_000));
-    expect(await problemIn('PUT', kvPath, response)).toMatchObject({ status: 413, applied: 'nothing' });
+    expect(await parseProblem('PUT', kvPath, response)).toMatchObject({ status: 413, applied: 'nothing' });
   });
 
   it('without a length are rejected', async () => {

@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { once } from 'node:events';
-import { checkReply, problemIn } from './openapi-validator.js';
+import { validateResponse, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 
@@ -44,7 +44,7 @@ describe('a blocking read', () => {
     sink.changes([]);
     const changed = await reply;
     expect(changed.headers.get('Kvorum-Waited-Seconds')).toMatch(/^\d+\.\d{3}$/);
-    expect(Buffer.from(await checkReply('GET', '/v1/kv/{key}', changed)).toString()).toBe('red');
+    expect(Buffer.from(await validateResponse('GET', '/v1/kv/{key}', changed)).toString()).toBe('red');
     expect(api.store.watches[0]?.isStopped).toBe(true);
   });
 
@@ -59,11 +59,11 @@ describe('a blocking read', () => {
   it('fails instead of repeating a stale response when the worker has lost its quorum', async () => {
     const replies = [api.fetch('/v1/kv/never?wait=60'), api.fetch('/v1/kv/never?wait=1')];
     while (api.store.watches.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
-    api.store.refusal = 'noQuorum';
+    api.store.rejection = 'noQuorum';
     await replies[1];
     for (const { sink } of api.store.watches) sink.ended();
     const statuses = (await Promise.all(replies)).map(({ status }) => status);
-    api.store.refusal = null;
+    api.store.rejection = null;
     expect(statuses).toEqual([503, 503]);
   });
 
@@ -85,7 +85,7 @@ describe('a blocking lock acquisition', () => {
     sink.changes([]);
     const had = await reply;
     expect(had.status).toBe(201);
-    await checkReply('PUT', '/v1/kv/{key}', had);
+    await validateResponse('PUT', '/v1/kv/{key}', had);
   });
 
   it('does not acquire the lock for a client that has disconnected', async () => {
@@ -112,7 +112,7 @@ describe('a blocking lock acquisition', () => {
     ['ttl=15&wait=5', { 'If-Match': '"3-1"' }],
     ['wait=5', { 'If-None-Match': '*' }],
   ])('rejects invalid wait options: %s', async (query, headers) => {
-    expect(await problemIn('PUT', '/v1/kv/{key}', await lock(query, headers))).toMatchObject({
+    expect(await parseProblem('PUT', '/v1/kv/{key}', await lock(query, headers))).toMatchObject({
       status: 400,
       code: 'malformed-query',
     });
@@ -123,8 +123,10 @@ describe('a blocking lock acquisition', () => {
 describe('a range delete', () => {
   const remove = async (query: string) => {
     const response = await api.fetch(`/v1/keys?${query}`, { method: 'DELETE' });
-    if (response.status !== 200) return problemIn('DELETE', '/v1/keys', response);
-    return JSON.parse(Buffer.from(await checkReply('DELETE', '/v1/keys', response)).toString()) as unknown;
+    if (response.status !== 200) return parseProblem('DELETE', '/v1/keys', response);
+    return JSON.parse(
+      Buffer.from(await validateResponse('DELETE', '/v1/keys', response)).toString(),
+    ) as unknown;
   };
 
   it('deletes exactly the keys in the range, across several pages', async () => {
@@ -137,9 +139,9 @@ describe('a range delete', () => {
 
   it('fails when writes are rejected, and succeeds on retry', async () => {
     await api.put('tmp/1', '');
-    api.store.refusesWrites = true;
+    api.store.rejectsWrites = true;
     expect(await remove('prefix=tmp/')).toMatchObject({ code: 'no-quorum', status: 503 });
-    api.store.refusesWrites = false;
+    api.store.rejectsWrites = false;
     expect(await remove('prefix=tmp/')).toMatchObject({ deleted: 1 });
   });
 

@@ -102,10 +102,10 @@ describe('a single connection', () => {
     expect(await connection.untilReceived('\r\n\r\n')).toBe('HTTP/1.1 100 Continue\r\n\r\n');
     connection.send('ok');
     await connection.untilReceived('201 Created');
-    const refused = await api.raw(
+    const rejected = await api.raw(
       'PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n',
     );
-    expect(statuses(refused)).toEqual([413]);
+    expect(statuses(rejected)).toEqual([413]);
   });
 
   it('serves data and status requests, and closes after a status request', async () => {
@@ -152,9 +152,9 @@ describe('concurrent connections', () => {
     slow.send(put('/v1/kv/slow', 'x'.repeat(150_000)).slice(0, -10));
     const isArriving = async () => (await api.put('b', 'y'.repeat(100_000))).status === 429;
     while (!(await isArriving())) await new Promise((resolve) => setTimeout(resolve, 5));
-    const refused = await api.put('b', 'y'.repeat(100_000));
-    expect(refused.headers.get('Retry-After')).toBe('1');
-    expect(await refused.json()).toMatchObject({ code: 'overloaded', applied: 'nothing' });
+    const rejected = await api.put('b', 'y'.repeat(100_000));
+    expect(rejected.headers.get('Retry-After')).toBe('1');
+    expect(await rejected.json()).toMatchObject({ code: 'overloaded', applied: 'nothing' });
     slow.send('x'.repeat(10));
     await slow.untilReceived('201 Created');
     expect((await api.put('b', 'y'.repeat(100_000))).ok).toBe(true);

@@ -2,10 +2,10 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { RunningApi } from './running-api.js';
 
-const livePage = 'http://localhost:7400/';
+const statusPage = 'http://localhost:7400/';
 let api: RunningApi;
 beforeEach(async () => {
-  api = await new RunningApi({}, { statusPageUrl: livePage }).start();
+  api = await new RunningApi({}, { statusPageUrl: statusPage }).start();
 });
 afterEach(() => api.stop());
 
@@ -47,6 +47,6 @@ describe('the data browser', () => {
   it('redirects /ui to /ui/, and links to the status page', async () => {
     const moved = await api.fetch('/ui', { redirect: 'manual' });
     expect([moved.status, moved.headers.get('location')]).toEqual([308, 'ui/']);
-    expect(await (await api.fetch('/ui/links.json')).json()).toEqual({ livePage });
+    expect(await (await api.fetch('/ui/links.json')).json()).toEqual({ livePage: statusPage });
   });
 });

@@ -64,10 +64,10 @@ beforeEach(() => {
 const get = (version: string) => `GET /v1/watch HTTP/${version}\r\nHost: x\r\n\r\n`;
 
 it('enforces the body limit, the methods and the exact path of a route', async () => {
-  const ask = (method: string, body: string | null) => api.fetch('/v1/echo', { method, body });
-  expect(await (await ask('POST', 'hello')).text()).toBe('hello');
-  expect((await ask('POST', 'more than ten')).status).toBe(413);
-  const other = await ask('GET', null);
+  const request = (method: string, body: string | null) => api.fetch('/v1/echo', { method, body });
+  expect(await (await request('POST', 'hello')).text()).toBe('hello');
+  expect((await request('POST', 'more than ten')).status).toBe(413);
+  const other = await request('GET', null);
   expect([other.status, other.headers.get('Allow')]).toEqual([405, 'POST']);
   expect((await api.fetch('/v1/echo/more')).status).toBe(404);
 });
@@ -75,9 +75,9 @@ it('enforces the body limit, the methods and the exact path of a route', async (
 it('streams a chunked response and then reuses the connection', async () => {
   const connection = api.connect();
   connection.send(get('1.1') + 'GET /v1/kv/none HTTP/1.1\r\nHost: x\r\n\r\n');
-  const begun = await connection.untilReceived('5\r\nfirst\r\n');
-  expect(begun).toContain('Transfer-Encoding: chunked\r\n');
-  expect(begun).not.toContain('Content-Length');
+  const started = await connection.untilReceived('5\r\nfirst\r\n');
+  expect(started).toContain('Transfer-Encoding: chunked\r\n');
+  expect(started).not.toContain('Content-Length');
   watched.output?.write(Buffer.from('0123456789abcdef'));
   watched.output?.end();
   expect(watched.output?.write(Buffer.from('late'))).toBe(false);

@@ -3,7 +3,7 @@
  * OpenAPI specification.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { checkReply, kvPath, problemIn } from './openapi-validator.js';
+import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -13,12 +13,12 @@ beforeAll(async () => {
 afterAll(() => api.stop());
 beforeEach(() => {
   api.store.rows.clear();
-  api.store.refusal = null;
+  api.store.rejection = null;
   api.store.baseSeq = 0;
 });
 
 async function textOf(response: Response, path = kvPath, method = 'GET'): Promise<string> {
-  return new TextDecoder().decode(await checkReply(method, path, response));
+  return new TextDecoder().decode(await validateResponse(method, path, response));
 }
 
 async function put(key: string, value: string, query = ''): Promise<{ version: string; expiresIn?: number }> {
@@ -42,7 +42,7 @@ describe('the remaining TTL', () => {
       ['settled', '?includeTtl=true'],
     ] as const)
       expect((await get(key, query)).headers.has('Kvorum-Expires-In')).toBe(false);
-    expect((await problemIn('GET', kvPath, await get('absent', '?includeTtl=true'))).status).toBe(404);
+    expect((await parseProblem('GET', kvPath, await get('absent', '?includeTtl=true'))).status).toBe(404);
   });
 
   it('is preserved when a value is replaced with ttl=keep', async () => {
@@ -71,7 +71,7 @@ describe('the remaining TTL', () => {
   it.each(['includeTtl=yes', 'includeTtl=true&wait=1', 'includeTtl=true&consistency=eventual', 'version=x'])(
     'cannot be requested with ?%s',
     async (query) => {
-      expect((await problemIn('GET', kvPath, await get('a', `?${query}`))).code).toBe('malformed-query');
+      expect((await parseProblem('GET', kvPath, await get('a', `?${query}`))).code).toBe('malformed-query');
     },
   );
 });
@@ -81,7 +81,7 @@ describe('a dependent key', () => {
     api.fetch(`/v1/kv?key=${encodeURIComponent(key)}&${query}`, { method: 'PUT', body: 'work' });
 
   it('requires an existing owner with the same hash tag', async () => {
-    const absent = await problemIn('PUT', kvPath, await tie('{w}job', 'with=%7Bw%7Dalive'));
+    const absent = await parseProblem('PUT', kvPath, await tie('{w}job', 'with=%7Bw%7Dalive'));
     expect(absent).toMatchObject({ status: 412, applied: 'nothing' });
     await put('%7Bw%7Dalive', 'here');
     expect(await textOf(await tie('{w}job', 'with=%7Bw%7Dalive'), kvPath, 'PUT')).toContain('"version"');
@@ -105,7 +105,7 @@ describe('a dependent key', () => {
     ['with=', 'hash-tag-mismatch'],
     [`owner=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
   ])('is rejected with ?%s', async (query, code) => {
-    expect((await problemIn('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
+    expect((await parseProblem('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
   });
 });
 
@@ -126,11 +126,11 @@ describe('version history', () => {
     const { headers } = await api.fetch('/v1/kv/a', { method: 'DELETE' });
     const deletion = headers.get('Kvorum-Version') ?? '';
     for (const wrong of [deletion, other.version, '3-999999']) {
-      const problem = await problemIn('GET', kvPath, await get('a', `?version=${wrong}`));
+      const problem = await parseProblem('GET', kvPath, await get('a', `?version=${wrong}`));
       expect(problem.code).toBe('key-not-found');
     }
     api.store.baseSeq = Infinity;
-    const gone = await problemIn('GET', kvPath, await get('a', `?version=${version}`));
+    const gone = await parseProblem('GET', kvPath, await get('a', `?version=${version}`));
     expect(gone).toMatchObject({ status: 410, code: 'history-compacted' });
     // A version that is still current remains readable.
     expect(await textOf(await get('b', `?version=${other.version}`))).toBe('other');
@@ -153,6 +153,6 @@ describe('version history', () => {
     ]);
     expect(await page('key=never')).toEqual({ key: 'never', versions: [] });
     const hidden = await api.fetch('/v1/history?key=%00klisted');
-    expect((await problemIn('GET', '/v1/history', hidden)).code).toBe('malformed-key');
+    expect((await parseProblem('GET', '/v1/history', hidden)).code).toBe('malformed-key');
   });
 });

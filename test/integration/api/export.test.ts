@@ -6,7 +6,7 @@ import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { checkReply } from './openapi-validator.js';
+import { validateResponse } from './openapi-validator.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 
@@ -71,7 +71,7 @@ describe('an export', () => {
     const rows: ExportRow[] = [];
     for (let after: string | undefined = ''; after !== undefined;) {
       const response = await api.fetch(`/v1/export?limit=1${after && `&after=${encodeURIComponent(after)}`}`);
-      const body = Buffer.from(await checkReply('GET', '/v1/export', response)).toString();
+      const body = Buffer.from(await validateResponse('GET', '/v1/export', response)).toString();
       const page = JSON.parse(body) as { keys: ExportRow[]; nextAfter?: string };
       rows.push(...page.keys);
       after = page.nextAfter;

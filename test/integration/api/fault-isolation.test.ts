@@ -14,7 +14,7 @@ import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import { JwtVerifier } from '../../../platform/access/jwt-verifier.js';
 import { OriginGuard } from '../../../platform/http/origin-guard.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { TokenMaker } from '../../support/token-issuer.js';
+import { FakeTokenIssuer } from '../../support/token-issuer.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 
@@ -24,7 +24,7 @@ const everything: AccessGrant = {
   rules: [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] }],
   limits: null,
 };
-let maker: TokenMaker;
+let tokenIssuer: FakeTokenIssuer;
 let gate: PolicyAuthorizer;
 let api: RunningApi;
 let metrics: Metrics;
@@ -33,9 +33,9 @@ let exitCodes: unknown[];
 beforeEach(async () => {
   exitCodes = [];
   jest.spyOn(process, 'exit').mockImplementation((code) => exitCodes.push(code) as never);
-  maker = await TokenMaker.create();
+  tokenIssuer = await FakeTokenIssuer.create();
   gate = new PolicyAuthorizer({ isInternal: () => false, audit: { level: 'none', append: () => undefined } });
-  gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
+  gate.adopt({ mode: 'enforce', grants: [everything], issuers: [tokenIssuer.known] });
   metrics = new Metrics();
   api = await new RunningApi({}, { authorizer: gate, metrics }).start();
 });
@@ -94,16 +94,16 @@ describe.each<[string, Method, Request, number]>([
 ])('in %s', (_stage, method, request, expected) => {
   it('an unexpected exception fails that request only, and is logged and counted', async () => {
     const injected = inject(method, new TypeError('injected'));
-    expect(await send(request, await maker.token('shop/first'))).toBe(expected);
+    expect(await send(request, await tokenIssuer.token('shop/first'))).toBe(expected);
     injected.mockRestore();
     expect([exitCodes, await exceptionCount(), api.store.writes]).toEqual([[], 1, []]);
     expect(api.logLines[0]).toMatch(/TypeError: injected.*unexpected exception in a request/);
-    expect([200, 201]).toContain(await send(request, await maker.token('shop/second')));
+    expect([200, 201]).toContain(await send(request, await tokenIssuer.token('shop/second')));
   });
 
   it('a failed assertion terminates the process', async () => {
     inject(method, new AssertionError('injected'));
-    void send(request, await maker.token('shop/cart'));
+    void send(request, await tokenIssuer.token('shop/cart'));
     await expectTermination();
   });
 });
@@ -121,8 +121,8 @@ describe.each(['new', 'known'])(
       ['history', 'history', ['GET', '/v1/history?key=a']],
       ['import', 'write', importRow],
       ['import that compares', 'read', ['POST', '/v1/import?partial=true&onConflict=skip', importRow[2]]],
-    ])('%s', async (_what, name, request) => {
-      const token = await maker.token('shop/cart');
+    ])('%s', async (_title, name, request) => {
+      const token = await tokenIssuer.token('shop/cart');
       if (kind === 'known') expect(await send(status, token)).toBe(200);
       inject([api.store, name], new TypeError('injected'));
       void send(request, token);
@@ -141,24 +141,24 @@ it('any exception in a watch of the store terminates the process', async () => {
   };
   jest.spyOn(api.store, 'watch').mockReturnValue(watch);
   inject([watch, 'start'], new TypeError('injected'));
-  void send(['GET', '/v1/watch?key=a&wait=1'], await maker.token('shop/cart'));
+  void send(['GET', '/v1/watch?key=a&wait=1'], await tokenIssuer.token('shop/cart'));
   await expectTermination();
 });
 
 it('closes a watch whose permissions cannot be rechecked after a policy change', async () => {
-  const headers = { Authorization: `Bearer ${await maker.token('shop/cart')}` };
+  const headers = { Authorization: `Bearer ${await tokenIssuer.token('shop/cart')}` };
   const watching = api.fetch('/v1/watch?key=a', { headers });
   await until(() => api.store.watches.length > 0);
   api.store.watches[0]?.sink.live();
   const response = await watching;
   inject([Permissions.prototype, 'lacking'], new TypeError('injected'));
-  gate.adopt({ mode: 'enforce', grants: [everything], issuers: [maker.known] });
+  gate.adopt({ mode: 'enforce', grants: [everything], issuers: [tokenIssuer.known] });
   await response.text();
   expect([exitCodes, await exceptionCount(), api.store.watches[0]?.isStopped]).toEqual([[], 1, true]);
 });
 
 it('does not count a client that disconnects during an import', async () => {
-  const token = await maker.token('shop/cart');
+  const token = await tokenIssuer.token('shop/cart');
   const pushed = jest.spyOn(NdjsonLines.prototype, 'push');
   const connection = api.connect();
   const fields = `Host: x\r\nAuthorization: Bearer ${token}\r\nContent-Length: 100`;
@@ -170,7 +170,7 @@ it('does not count a client that disconnects during an import', async () => {
 });
 
 it('counts every exception, but does not log each one', async () => {
-  const token = await maker.token('shop/cart');
+  const token = await tokenIssuer.token('shop/cart');
   jest.spyOn(performance, 'now').mockReturnValue(0);
   inject([JwtVerifier.prototype, 'expect'], new TypeError('injected'));
   for (let count = 0; count < 3; count += 1) expect(await send(put, token)).toBe(500);

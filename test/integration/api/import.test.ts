@@ -8,7 +8,7 @@ import {
   type ImportOptions,
 } from '../../../client/src/index.js';
 import { setThresholds } from '../../../core/thresholds.js';
-import { checkReply, problemIn } from './openapi-validator.js';
+import { validateResponse, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 const api = new RunningApi({ maxValueBytes: 1_000 });
@@ -34,7 +34,9 @@ async function ttlOf(key: string): Promise<number | null> {
 
 async function overHttp(rows: object[], { onConflict }: ImportOptions = {}): Promise<object> {
   const response = await upload(fileOf(rows), `partial=true${onConflict ? `&onConflict=${onConflict}` : ''}`);
-  const body = JSON.parse(Buffer.from(await checkReply('PUT', '/v1/import', response)).toString()) as object;
+  const body = JSON.parse(
+    Buffer.from(await validateResponse('PUT', '/v1/import', response)).toString(),
+  ) as object;
   if ('detail' in body) throw new Error(String(body.detail));
   return body;
 }
@@ -131,7 +133,7 @@ describe('an invalid file', () => {
     ['an unknown field in the trailer', '{"end":true,"rows":1,"key":"b"}', 'unknown field "key"'],
   ])('with %s is rejected by the worker and the client', async (_name, line, text) => {
     const file = Buffer.from(row + line, 'latin1');
-    const problem = await problemIn('PUT', '/v1/import', await upload(file));
+    const problem = await parseProblem('PUT', '/v1/import', await upload(file));
     expect(problem).toMatchObject({ code: 'invalid-import', applied: 'nothing' });
     const byteByByte = [...file].map((byte) => Uint8Array.of(byte));
     for (const message of [problem.detail, await verifyExport(byteByByte).catch(String)]) {
@@ -142,7 +144,7 @@ describe('an invalid file', () => {
   });
 
   it('stores nothing however many rows it has, up to 8 MiB', async () => {
-    const problem = await problemIn('PUT', '/v1/import', await upload(fileOf(filler(5_000))));
+    const problem = await parseProblem('PUT', '/v1/import', await upload(fileOf(filler(5_000))));
     expect([problem.applied, storedKeys()]).toEqual(['nothing', []]);
   });
 });

@@ -3,7 +3,7 @@
  * specification.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { checkReply, kvPath, problemIn } from './openapi-validator.js';
+import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -28,12 +28,12 @@ describe('PUT', () => {
   it('creates and then replaces a key, returning a write result and the version as the ETag', async () => {
     const created = await put('one', { 'Content-Type': 'text/plain' });
     expect(created.status).toBe(201);
-    const receipt = JSON.parse(text(await checkReply('PUT', kvPath, created))) as { version: string };
+    const receipt = JSON.parse(text(await validateResponse('PUT', kvPath, created))) as { version: string };
     expect(receipt).toMatchObject({ key, partition: 0, epoch: 3, acks: 2 });
     expect(tagOf(created)).toBe(`"${receipt.version}"`);
     const replaced = await put('two');
     expect(replaced.status).toBe(200);
-    await checkReply('PUT', kvPath, replaced);
+    await validateResponse('PUT', kvPath, replaced);
     expect(tagOf(replaced)).not.toBe(tagOf(created));
   });
 
@@ -42,7 +42,7 @@ describe('PUT', () => {
     await api.put(key, body, { 'Content-Type': 'image/x-test; q="1"' });
     const got = await request('GET');
     expect(got.headers.get('Content-Type')).toBe('image/x-test; q="1"');
-    expect(await checkReply('GET', kvPath, got)).toEqual(body);
+    expect(await validateResponse('GET', kvPath, got)).toEqual(body);
   });
 
   it('accepts an empty value', async () => {
@@ -57,29 +57,29 @@ describe('PUT', () => {
     const second = await put('x', { 'Idempotency-Key': `order ${key}` });
     expect(second.headers.get('Idempotency-Replayed')).toBe('true');
     expect([second.status, tagOf(second)]).toEqual([201, tagOf(first)]);
-    await checkReply('PUT', kvPath, second);
+    await validateResponse('PUT', kvPath, second);
     const other = await put('y', { 'Idempotency-Key': `order ${key}` });
-    expect(await problemIn('PUT', kvPath, other)).toMatchObject({ status: 422, applied: 'nothing' });
+    expect(await parseProblem('PUT', kvPath, other)).toMatchObject({ status: 422, applied: 'nothing' });
   });
 });
 
 describe('GET and HEAD', () => {
   it('return 404 for a missing key', async () => {
-    expect(await problemIn('GET', kvPath, await request('GET'))).toMatchObject({
+    expect(await parseProblem('GET', kvPath, await request('GET'))).toMatchObject({
       status: 404,
       code: 'key-not-found',
     });
     const head = await request('HEAD');
     expect(head.status).toBe(404);
     expect(Number(head.headers.get('Content-Length'))).toBeGreaterThan(0);
-    await checkReply('HEAD', kvPath, head);
+    await validateResponse('HEAD', kvPath, head);
   });
 
   it('return the same headers', async () => {
     await put('value', { 'Content-Type': 'text/plain' });
     const [got, head] = [await request('GET'), await request('HEAD')];
-    expect(await checkReply('HEAD', kvPath, head)).toHaveLength(0);
-    await checkReply('GET', kvPath, got);
+    expect(await validateResponse('HEAD', kvPath, head)).toHaveLength(0);
+    await validateResponse('GET', kvPath, got);
     for (const name of ['ETag', 'Content-Type', 'Content-Length', 'Cache-Control', 'X-Content-Type-Options'])
       expect([name, head.headers.get(name)]).toEqual([name, got.headers.get(name)]);
   });
@@ -89,7 +89,7 @@ describe('GET and HEAD', () => {
     for (const condition of [tag, `"other", W/${tag}`, '*', ` , ${tag}`]) {
       const got = await request('GET', { 'If-None-Match': condition });
       expect([condition, got.status, tagOf(got)]).toEqual([condition, 304, tag]);
-      await checkReply('GET', kvPath, got);
+      await validateResponse('GET', kvPath, got);
     }
     const changed = await request('GET', { 'If-None-Match': '"1-1", "not-ours"' });
     expect(changed.status).toBe(200);
@@ -101,7 +101,7 @@ describe('GET and HEAD', () => {
     for (const condition of ['"1-1"', `W/${tag}`]) {
       const got = await request('GET', { 'If-Match': condition });
       expect([condition, tagOf(got)]).toEqual([condition, tag]);
-      expect(await problemIn('GET', kvPath, got)).toMatchObject({ status: 412 });
+      expect(await parseProblem('GET', kvPath, got)).toMatchObject({ status: 412 });
     }
   });
 
@@ -109,7 +109,7 @@ describe('GET and HEAD', () => {
     await put('value');
     const eventual = await request('GET', {}, '?consistency=eventual');
     expect(eventual.headers.get('Kvorum-Stale-Ms')).toBe('2');
-    await checkReply('GET', kvPath, eventual);
+    await validateResponse('GET', kvPath, eventual);
     expect(api.store.reads.at(-1)).toMatchObject({ consistency: 'eventual', minVersion: null });
     const linearizable = await request('GET', {}, '?consistency=linearizable');
     expect(linearizable.headers.get('Kvorum-Stale-Ms')).toBeNull();
@@ -127,9 +127,9 @@ describe('DELETE', () => {
     await put('value');
     const removed = await request('DELETE');
     expect(removed.status).toBe(204);
-    await checkReply('DELETE', kvPath, removed);
+    await validateResponse('DELETE', kvPath, removed);
     expect((await request('GET')).status).toBe(404);
-    expect(await problemIn('DELETE', kvPath, await request('DELETE'))).toMatchObject({
+    expect(await parseProblem('DELETE', kvPath, await request('DELETE'))).toMatchObject({
       status: 404,
       applied: 'nothing',
     });
@@ -139,25 +139,25 @@ describe('DELETE', () => {
 describe('write preconditions', () => {
   it('allow a write, or reject it with the current version', async () => {
     const tag = tagOf(await put('one', { 'If-None-Match': '*' }));
-    const refused: [string, Record<string, string>][] = [
+    const rejected: [string, Record<string, string>][] = [
       ['PUT', { 'If-None-Match': '*' }],
       ['PUT', { 'If-None-Match': tag }],
       ['PUT', { 'If-Match': '"1-1"' }],
       ['PUT', { 'If-Match': `W/${tag}` }],
       ['DELETE', { 'If-Match': '"1-1", "foreign"' }],
     ];
-    for (const [method, headers] of refused) {
+    for (const [method, headers] of rejected) {
       const body = method === 'PUT' ? 'two' : null;
       const response = await api.fetch(`/v1/kv/${key}`, { method, headers, body });
       expect([headers, tagOf(response)]).toEqual([headers, tag]);
-      expect(await problemIn(method, kvPath, response)).toMatchObject({ status: 412, applied: 'nothing' });
+      expect(await parseProblem(method, kvPath, response)).toMatchObject({ status: 412, applied: 'nothing' });
     }
     expect(await (await request('GET')).text()).toBe('one');
     expect((await put('two', { 'If-Match': `"1-1", ${tag}` })).status).toBe(200);
     expect((await request('DELETE', { 'If-Match': '*' })).status).toBe(204);
     const gone = await put('three', { 'If-Match': '*' });
     expect([gone.status, gone.headers.get('ETag')]).toEqual([412, null]);
-    await checkReply('PUT', kvPath, gone);
+    await validateResponse('PUT', kvPath, gone);
   });
 });
 
@@ -181,11 +181,11 @@ describe('a key in the query', () => {
   it.each(keys)('%j arrives unchanged, even through fetch', async (written) => {
     const target = `/v1/kv?${new URLSearchParams({ key: written }).toString()}`;
     const stored = await api.fetch(target, { method: 'PUT', body: written });
-    const receipt = JSON.parse(text(await checkReply('PUT', '/v1/kv', stored))) as object;
+    const receipt = JSON.parse(text(await validateResponse('PUT', '/v1/kv', stored))) as object;
     expect(receipt).toMatchObject({ key: written });
     expect(api.store.writes.at(-1)?.key).toEqual(Buffer.from(written));
     const got = await api.fetch(`${target}&consistency=eventual`);
-    expect(text(await checkReply('GET', '/v1/kv', got))).toBe(written);
+    expect(text(await validateResponse('GET', '/v1/kv', got))).toBe(written);
     expect((await api.fetch(target, { method: 'HEAD' })).headers.get('ETag')).toBe(tagOf(stored));
     const removed = await api.fetch(target, { method: 'DELETE', headers: { 'If-Match': tagOf(stored) } });
     expect(removed.status).toBe(204);

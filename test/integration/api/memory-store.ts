@@ -32,7 +32,7 @@ import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { Positions } from '../../../node/cluster/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 
@@ -47,14 +47,14 @@ export class MemoryStore implements KvBackend {
   readonly writes: WriteOperation[] = [];
   readonly reads: ReadOperation[] = [];
   /** If not null, every operation fails with this reason. */
-  refusal: NotAppliedReason | 'unknown' | null = null;
-  refusesWrites = false;
+  rejection: NotAppliedReason | 'unknown' | null = null;
+  rejectsWrites = false;
   /** While not null, results are queued here until `release` is called. */
   held: (() => void)[] | null = null;
   /** The log entries. Those through `baseSeq` count as compacted. */
   private readonly entries: Entry[] = [];
   baseSeq = 0;
-  private readonly remembered = new Map<string, Remembered>();
+  private readonly idempotencyRecords = new Map<string, Remembered>();
   private seq = 0;
 
   /** The total size of the log entries. */
@@ -75,25 +75,25 @@ export class MemoryStore implements KvBackend {
 
   /** Lists keys with the production code that scans a worker's partitions. */
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
-    const refused = this.refused();
-    if (refused !== null) {
-      const failure = refused.type === 'unknown' ? notApplied('unavailable') : refused;
+    const rejected = this.refused();
+    if (rejected !== null) {
+      const failure = rejected.type === 'unknown' ? notApplied('unavailable') : rejected;
       this.answer(() => done(failure));
       return;
     }
-    const { range, ...asked } = query;
-    const question = { ...asked, ...range, partitions: [{ partition: 0, epoch: 3 }] };
+    const { range, ...rest } = query;
+    const scan = { ...rest, ...range, partitions: [{ partition: 0, epoch: 3 }] };
     const turns = new EventLoopBudget(1_000, (run) => void setImmediate(run));
-    const page = new LocalPageReader(this.replica, turns, question, (answer) =>
-      this.answer(() => done({ type: 'found', ...answer })),
+    const page = new LocalPageReader(this.replica, turns, scan, (response) =>
+      this.answer(() => done({ type: 'found', ...response })),
     );
     page.start();
   }
 
   /** Reads the version history with the production code that scans a replica's log. */
   history(query: HistoryQuery, done: (result: HistoryResult) => void): void {
-    const refused = this.refused();
-    const failure = refused?.type === 'unknown' ? notApplied('unavailable') : refused;
+    const rejected = this.refused();
+    const failure = rejected?.type === 'unknown' ? notApplied('unavailable') : rejected;
     if (failure !== null) return this.answer(() => done(failure));
     scanHistory(this.replica, { ...query, partition: 0, epoch: 3 }, ({ state, ...found }) =>
       this.answer(() => done(state === 'found' ? { type: 'found', ...found } : { type: 'gone' })),
@@ -111,7 +111,7 @@ export class MemoryStore implements KvBackend {
       start: () => undefined,
       resume: () => void (watch.resumed += 1),
       positions: () => this.positions,
-      isConfirmed: () => this.refusal === null,
+      isConfirmed: () => this.rejection === null,
       stop: () => void (watch.isStopped = true),
     };
   }
@@ -119,7 +119,7 @@ export class MemoryStore implements KvBackend {
   formatVersion: RingRecord['formatVersion'] = 2;
 
   ring(): RingRecord {
-    return { ...ringOf(7, 3, 'a'), formatVersion: this.formatVersion };
+    return { ...buildRing(7, 3, 'a'), formatVersion: this.formatVersion };
   }
 
   private readonly replica: LocalReplicas = {
@@ -148,7 +148,7 @@ export class MemoryStore implements KvBackend {
   release(): void {
     const held = this.held ?? [];
     this.held = null;
-    for (const answer of held) answer();
+    for (const response of held) response();
   }
 
   private answer(run: () => void): void {
@@ -157,8 +157,8 @@ export class MemoryStore implements KvBackend {
   }
 
   private found({ key, consistency, headOnly }: ReadOperation): ReadOutcome {
-    const refused = this.refused();
-    if (refused !== null) return refused.type === 'unknown' ? notApplied('unavailable') : refused;
+    const rejected = this.refused();
+    if (rejected !== null) return rejected.type === 'unknown' ? notApplied('unavailable') : rejected;
     const staleMs = consistency === 'eventual' ? 1.5 : null;
     const row = this.rows.get(name(key));
     if (row === undefined) return { type: 'missing', partition: 0, staleMs };
@@ -167,11 +167,11 @@ export class MemoryStore implements KvBackend {
   }
 
   private applied(operation: WriteOperation): WriteOutcome {
-    const refused = this.refused() ?? (this.refusesWrites ? notApplied('noQuorum') : null);
-    if (refused !== null) return refused;
+    const rejected = this.refused() ?? (this.rejectsWrites ? notApplied('noQuorum') : null);
+    if (rejected !== null) return rejected;
     const { key, value, contentType, idempotencyKey } = operation;
     const request = recordIdOf(operation);
-    const before = this.remembered.get(recordIdScope(request));
+    const before = this.idempotencyRecords.get(recordIdScope(request));
     if (idempotencyKey !== '' && before !== undefined) {
       if (before.request !== request) return notApplied('idempotencyConflict');
       return before.outcome.type === 'applied' ? { ...before.outcome, replayed: true } : before.outcome;
@@ -194,7 +194,7 @@ export class MemoryStore implements KvBackend {
       replayed: false,
       acks: 2,
     };
-    this.remembered.set(recordIdScope(request), { request, outcome });
+    this.idempotencyRecords.set(recordIdScope(request), { request, outcome });
     return outcome;
   }
 
@@ -220,9 +220,9 @@ export class MemoryStore implements KvBackend {
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
     this.log({ ...entry, contentType: '', value: encodeEvaluatedTransaction({ changes, result, kept }) });
-    const facts = { partition: 0, created: false, replayed: false, acks: 2 };
-    const outcome: WriteOutcome = { type: 'applied', version, ...facts, result };
-    this.remembered.set(recordIdScope(request), { request, outcome: { ...outcome, result: kept } });
+    const fields = { partition: 0, created: false, replayed: false, acks: 2 };
+    const outcome: WriteOutcome = { type: 'applied', version, ...fields, result };
+    this.idempotencyRecords.set(recordIdScope(request), { request, outcome: { ...outcome, result: kept } });
     return outcome;
   }
 
@@ -242,9 +242,9 @@ export class MemoryStore implements KvBackend {
   }
 
   private refused() {
-    if (this.refusal === null) return null;
-    if (this.refusal === 'unknown') return { type: 'unknown' as const, reason: 'the stream broke' };
-    return notApplied(this.refusal);
+    if (this.rejection === null) return null;
+    if (this.rejection === 'unknown') return { type: 'unknown' as const, reason: 'the stream broke' };
+    return notApplied(this.rejection);
   }
 }
 

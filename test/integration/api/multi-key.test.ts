@@ -3,7 +3,7 @@
  * specification.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { checkReply, problemIn } from './openapi-validator.js';
+import { validateResponse, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => api.stop());
 beforeEach(() => {
   api.store.rows.clear();
-  api.store.refusal = null;
+  api.store.rejection = null;
 });
 
 interface Results {
@@ -21,7 +21,7 @@ interface Results {
 }
 
 async function json(method: string, path: string, response: Response): Promise<unknown> {
-  return JSON.parse(new TextDecoder().decode(await checkReply(method, path, response)));
+  return JSON.parse(new TextDecoder().decode(await validateResponse(method, path, response)));
 }
 
 async function batch(operations: unknown, headers: Record<string, string> = {}) {
@@ -91,7 +91,7 @@ describe('a batch', () => {
     expect(all.map((result) => result.version)).toEqual([version, version, version, undefined]);
     for (const wrong of [{ ttl: 0 }, { ttl: '60' }, { ifMatch: undefined }]) {
       const { response } = await batch([{ ...renewal, ...wrong }]);
-      expect((await problemIn('POST', '/v1/batch', response)).code).toBe('malformed-body');
+      expect((await parseProblem('POST', '/v1/batch', response)).code).toBe('malformed-body');
     }
   });
 
@@ -110,13 +110,13 @@ describe('a batch', () => {
   });
 
   it('returns the status of a failed operation, together with all results', async () => {
-    api.store.refusal = 'noQuorum';
-    const refused = await batch([put('a'), { op: 'get', key: 'a' }]);
-    expect(refused.status).toBe(503);
-    expect(refused.response.headers.get('Retry-After')).toBe('1');
-    const { results: all } = (await json('POST', '/v1/batch', refused.response)) as Results;
+    api.store.rejection = 'noQuorum';
+    const rejected = await batch([put('a'), { op: 'get', key: 'a' }]);
+    expect(rejected.status).toBe(503);
+    expect(rejected.response.headers.get('Retry-After')).toBe('1');
+    const { results: all } = (await json('POST', '/v1/batch', rejected.response)) as Results;
     expect(all.map(({ code }) => code)).toEqual(['no-quorum', 'no-quorum']);
-    api.store.refusal = 'unknown';
+    api.store.rejection = 'unknown';
     expect((await results([put('a'), { op: 'get', key: 'a' }])).status).toBe(504);
   });
 
@@ -145,7 +145,7 @@ describe('a batch', () => {
   ];
   it.each(wrong)('is rejected entirely for %s', async (_name, operations, text) => {
     const { response } = await batch(operations);
-    const problem = await problemIn('POST', '/v1/batch', response);
+    const problem = await parseProblem('POST', '/v1/batch', response);
     expect(problem).toMatchObject({ status: 400, code: 'malformed-body', applied: 'nothing' });
     expect(problem.detail).toContain(text);
     expect(api.store.rows.size).toBe(0);
@@ -154,9 +154,9 @@ describe('a batch', () => {
   it('is rejected if it or one of its values is too large', async () => {
     const large = 'x'.repeat(1024 * 1024);
     const tooLarge = await batch([put('a', `${large}x`)]);
-    expect((await problemIn('POST', '/v1/batch', tooLarge.response)).code).toBe('value-too-large');
+    expect((await parseProblem('POST', '/v1/batch', tooLarge.response)).code).toBe('value-too-large');
     const whole = await batch(Array.from({ length: 9 }, (_, at) => put(String(at), large)));
-    expect((await problemIn('POST', '/v1/batch', whole.response)).code).toBe('body-too-large');
+    expect((await parseProblem('POST', '/v1/batch', whole.response)).code).toBe('body-too-large');
     expect(api.store.rows.size).toBe(0);
   });
 
@@ -230,22 +230,23 @@ describe('a listing', () => {
     ['consistency=sometimes'],
     ['prefix=%00'],
   ])('rejects ?%s', async (query) => {
-    const problem = await problemIn('GET', '/v1/keys', await api.fetch(`/v1/keys?${query}`));
+    const problem = await parseProblem('GET', '/v1/keys', await api.fetch(`/v1/keys?${query}`));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
   });
 
   it('fails without a quorum, and a range delete without a range is rejected', async () => {
-    api.store.refusal = 'noQuorum';
-    expect((await problemIn('GET', '/v1/keys', await api.fetch('/v1/keys'))).code).toBe('no-quorum');
+    api.store.rejection = 'noQuorum';
+    expect((await parseProblem('GET', '/v1/keys', await api.fetch('/v1/keys'))).code).toBe('no-quorum');
     const removal = await api.fetch('/v1/keys', { method: 'DELETE' });
-    expect((await problemIn('DELETE', '/v1/keys', removal)).code).toBe('malformed-query');
+    expect((await parseProblem('DELETE', '/v1/keys', removal)).code).toBe('malformed-query');
   });
 });
 
 describe('export and import', () => {
   const load = (body: string | ReadableStream, query = '') =>
     api.fetch(`/v1/import${query}`, { method: 'PUT', body, duplex: 'half' });
-  const refused = async (body: string, query = '') => problemIn('PUT', '/v1/import', await load(body, query));
+  const rejected = async (body: string, query = '') =>
+    parseProblem('PUT', '/v1/import', await load(body, query));
 
   it('round-trip all values and content types', async () => {
     const operations = Array.from({ length: 900 }, (_, at) => put(`k${at}`, 'v'.repeat(3_000)));
@@ -275,7 +276,7 @@ describe('export and import', () => {
       'with a malformed row': [`${row('a')}{"key":7,"value":""}\n`, 'line 2'],
     };
     for (const [how, [file = '', text]] of Object.entries(files)) {
-      const { status, code, detail } = await refused(file);
+      const { status, code, detail } = await rejected(file);
       expect({ how, status, code }).toEqual({ how, status: 400, code: 'invalid-import' });
       expect(detail).toContain(text);
       expect(detail).toContain('No rows were stored');
@@ -289,8 +290,8 @@ describe('export and import', () => {
     const reply = await load(rows.join('\n'), '?partial=true');
     expect(await json('PUT', '/v1/import', reply)).toEqual({ rows: 3 });
     expect((await keys('values=true')).keys).toMatchObject([{ key: 'a', value: '2' }]);
-    expect(await refused('', '?partial=maybe')).toMatchObject({ code: 'malformed-query' });
-    expect(await refused('', '?part=true')).toMatchObject({ code: 'unknown-parameter' });
+    expect(await rejected('', '?partial=maybe')).toMatchObject({ code: 'malformed-query' });
+    expect(await rejected('', '?part=true')).toMatchObject({ code: 'unknown-parameter' });
   });
 
   it('restore missing keys, and replace existing ones only on request', async () => {
@@ -318,9 +319,9 @@ describe('export and import', () => {
       skipped: 0,
     });
     expect(await bring('overwrite')).toMatchObject({ rows: 0, unchanged: 4 });
-    expect(await refused('', '?onConflict=all')).toMatchObject({ code: 'malformed-query' });
-    expect(await refused('', '?dryRun=true')).toMatchObject({ code: 'malformed-query' });
-    const deletion = await refused('{"key":"same","deleted":true}', '?partial=true&onConflict=overwrite');
+    expect(await rejected('', '?onConflict=all')).toMatchObject({ code: 'malformed-query' });
+    expect(await rejected('', '?dryRun=true')).toMatchObject({ code: 'malformed-query' });
+    const deletion = await rejected('{"key":"same","deleted":true}', '?partial=true&onConflict=overwrite');
     expect(deletion.detail).toContain('cannot be combined with onConflict');
   });
 
@@ -335,7 +336,7 @@ describe('export and import', () => {
       '?partial=true&onConflict=skip',
     );
     expect(await json('PUT', '/v1/import', reply)).toMatchObject({ rows: 2, created: 2, ownerMissing: 1 });
-    const untied = await refused('{"key":"a","value":"1","owner":"b"}', '?partial=true');
+    const untied = await rejected('{"key":"a","value":"1","owner":"b"}', '?partial=true');
     expect(untied.detail).toContain('same {tag}');
   });
 
@@ -345,7 +346,7 @@ describe('export and import', () => {
       { key: '{w8}:job', value: '1', owner: '{w8}:alive' },
       { key: '{w7}:alive', value: '1', ttl: 60 },
     ];
-    const problem = await refused(rows.map((row) => JSON.stringify(row)).join('\n'), '?partial=true');
+    const problem = await rejected(rows.map((row) => JSON.stringify(row)).join('\n'), '?partial=true');
     expect(problem).toMatchObject({ status: 400, code: 'invalid-import' });
     expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
   });
@@ -373,7 +374,7 @@ describe('export and import', () => {
         if (sent > 10) controller.close();
       },
     });
-    const problem = await problemIn('PUT', '/v1/import', await load(body));
+    const problem = await parseProblem('PUT', '/v1/import', await load(body));
     expect(problem).toMatchObject({ code: 'invalid-import', applied: 'unknown' });
     expect(problem.detail).toContain(`The first ${api.store.rows.size} rows were stored`);
     expect(api.store.rows.size).toBeGreaterThan(0);

@@ -23,7 +23,7 @@ interface PatternRule {
   keys: string[];
   verbs: AccessVerb[];
 }
-interface Asked {
+interface TestRequest {
   method: string;
   path: string;
   headers?: Record<string, string>;
@@ -43,13 +43,18 @@ const may = (rules: PatternRule[], verb: AccessVerb, key: string) =>
   });
 
 /** Store that reports every watched row to a watcher. */
-class ToldStore extends MemoryStore {
+class RecordingStore extends MemoryStore {
   override watch(request: Parameters<KvBackend['watch']>[0], sink: WatchSink) {
     const start = () => {
-      const told = [...this.rows].filter(([key]) =>
+      const visible = [...this.rows].filter(([key]) =>
         request.watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text)),
       );
-      const changes = told.map(([key, row]) => ({ ...row, kind: 'put', key: Buffer.from(key), more: false }));
+      const changes = visible.map(([key, row]) => ({
+        ...row,
+        kind: 'put',
+        key: Buffer.from(key),
+        more: false,
+      }));
       sink.changes(changes as unknown as Change[]);
       sink.live();
     };
@@ -66,7 +71,7 @@ class ToldStore extends MemoryStore {
 }
 
 class Subject {
-  store = new ToldStore();
+  store = new RecordingStore();
   readonly api: RunningApi;
   rules: PatternRule[] = [];
   /** Injected bug: only the first `asked` required permissions are checked for requests of this type. */
@@ -111,7 +116,7 @@ class Subject {
   }
 
   begin(rows: readonly [key: string, version: string | undefined][]): void {
-    this.store = new ToldStore();
+    this.store = new RecordingStore();
     for (const [key, version] of rows) {
       if (version === undefined) continue;
       const [epoch = 0, seq = 0] = version.split('-').map(Number);
@@ -119,7 +124,7 @@ class Subject {
     }
   }
 
-  async ask({ method, path, headers, body }: Asked, authorization: string) {
+  async send({ method, path, headers, body }: TestRequest, authorization: string) {
     const init = { method, headers: { ...headers, Authorization: authorization }, body: body ?? null };
     const response = await this.api.fetch(path, init);
     const untold = new Set(['date', 'x-request-id', 'kvorum-waited-seconds']);
@@ -160,9 +165,9 @@ const item = versioned.chain(([one, version]) =>
 );
 /** Request generators by type. The omitted types do not themselves read or change keys. */
 // `redrive` needs dead-letter keys, which this key set lacks. The authorization matrix covers it.
-const asked: Record<
+const requested: Record<
   Exclude<ApiRequest['type'], 'import' | 'explain' | 'view' | 'redrive'>,
-  fc.Arbitrary<Asked>
+  fc.Arbitrary<TestRequest>
 > = {
   get: fc
     .tuple(
@@ -263,7 +268,7 @@ afterAll(() => Promise.all(subjects.map(({ api }) => api.stop())));
  * Checks the property for one request. `present` selects which keys exist. The two stores differ in this only
  * for keys on which the client has no permission.
  */
-async function hold(rules: PatternRule[], request: Asked, present: boolean[][], isRepeat: boolean) {
+async function hold(rules: PatternRule[], request: TestRequest, present: boolean[][], isRepeat: boolean) {
   const [first, second] = subjects;
   const mayDo = (verb: AccessVerb, one: string) => may(rules, verb, one);
   const rows = (which: 0 | 1) =>
@@ -283,12 +288,12 @@ async function hold(rules: PatternRule[], request: Asked, present: boolean[][], 
   const named = isRepeat
     ? { ...request, headers: { ...request.headers, 'Idempotency-Key': 'name' } }
     : request;
-  if (isRepeat) for (const subject of subjects) await subject.ask(named, 'everything');
+  if (isRepeat) for (const subject of subjects) await subject.send(named, 'everything');
   const before = new Map(first.store.rows);
-  const answer = await first.ask(named, 'by the rules');
-  expect(await second.ask(named, 'by the rules')).toEqual(answer);
+  const response = await first.send(named, 'by the rules');
+  expect(await second.send(named, 'by the rules')).toEqual(response);
   const { rows: after } = first.store;
-  if (answer.status === 403) expect(after).toEqual(before);
+  if (response.status === 403) expect(after).toEqual(before);
   for (const name of new Set([...before.keys(), ...after.keys()])) {
     if (before.get(name) === after.get(name)) continue;
     const one = Buffer.from(dataKeyOf(Buffer.from(name, 'latin1'))).toString('latin1');
@@ -298,7 +303,7 @@ async function hold(rules: PatternRule[], request: Asked, present: boolean[][], 
   }
 }
 
-function property(request: fc.Arbitrary<Asked>) {
+function property(request: fc.Arbitrary<TestRequest>) {
   const present = fc.array(fc.array(fc.boolean(), { minLength: 6, maxLength: 6 }), {
     minLength: 2,
     maxLength: 2,
@@ -306,15 +311,19 @@ function property(request: fc.Arbitrary<Asked>) {
   return fc.asyncProperty(anyRules, request, present, fc.boolean(), hold);
 }
 
-const all = Object.entries(asked) as [ApiRequest['type'], fc.Arbitrary<Asked>][];
+const all = Object.entries(requested) as [ApiRequest['type'], fc.Arbitrary<TestRequest>][];
 
 describe('data that a client may not read or change', () => {
   it.each(all)('is neither revealed nor changed by a request of type %s', async (_type, request) => {
     await fc.assert(property(request), { numRuns: 60 });
   });
 
-  async function isFoundIfForgotten(type: ApiRequest['type'], asksFor: number, request: fc.Arbitrary<Asked>) {
-    for (const subject of subjects) subject.forgotten = { type, asked: asksFor };
+  async function isFoundIfForgotten(
+    type: ApiRequest['type'],
+    checkIndex: number,
+    request: fc.Arbitrary<TestRequest>,
+  ) {
+    for (const subject of subjects) subject.forgotten = { type, asked: checkIndex };
     const { failed } = await fc.check(property(request), { numRuns: 1_000, endOnFailure: true });
     for (const subject of subjects) subject.forgotten = null;
     expect(failed).toBe(true);
@@ -326,6 +335,6 @@ describe('data that a client may not read or change', () => {
 
   it.each(['put', 'delete', 'increment', 'renew', 'batch', 'transaction', 'claim', 'release'] as const)(
     'is detected as exposed if only the first required permission of %s is checked',
-    (type) => isFoundIfForgotten(type, 1, asked[type]),
+    (type) => isFoundIfForgotten(type, 1, requested[type]),
   );
 });

@@ -41,7 +41,11 @@ function validate(schema: object, value: unknown): void {
 }
 
 /** Validates the response to `method` on the declared `path`, and returns its body. */
-export async function checkReply(method: string, path: string, response: Response): Promise<Uint8Array> {
+export async function validateResponse(
+  method: string,
+  path: string,
+  response: Response,
+): Promise<Uint8Array> {
   const body = new Uint8Array(await response.arrayBuffer());
   const operations = (openApiDocument.paths as Record<string, Operations>)[path];
   // The error response to an undeclared method is validated against the responses of GET.
@@ -70,12 +74,12 @@ function checkBody(content: Record<string, { schema: object }>, response: Respon
 export const kvPath = '/v1/kv/{key}';
 
 /** Validates an error response and returns its problem details. */
-export async function problemIn(
+export async function parseProblem(
   method: string,
   path: string,
   response: Response,
 ): Promise<{ status: number; code: string; applied: string; detail: string; retryable: boolean }> {
   expect(response.headers.get('Content-Type')).toBe('application/problem+json');
-  const body = await checkReply(method, path, response);
-  return JSON.parse(new TextDecoder().decode(body)) as Awaited<ReturnType<typeof problemIn>>;
+  const body = await validateResponse(method, path, response);
+  return JSON.parse(new TextDecoder().decode(body)) as Awaited<ReturnType<typeof parseProblem>>;
 }

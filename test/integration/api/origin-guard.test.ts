@@ -18,9 +18,9 @@ interface Answer {
   body: string;
 }
 
-function ask(method: string, path: string, headers: Record<string, string>, asked = api): Promise<Answer> {
+function send(method: string, path: string, headers: Record<string, string>, server = api): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const sent = request({ host: '127.0.0.1', port: asked.port, method, path, headers }, (response) => {
+    const sent = request({ host: '127.0.0.1', port: server.port, method, path, headers }, (response) => {
       let body = '';
       response.on('data', (chunk: Buffer) => (body += chunk.toString()));
       response.on('end', () =>
@@ -36,7 +36,7 @@ const here = () => `localhost:${api.port}`;
 const key = '/v1/kv/secret';
 
 describe('a browser request', () => {
-  const refused: [string, string, Record<string, string>][] = [
+  const rejected: [string, string, Record<string, string>][] = [
     ['PUT', key, { Host: 'x', Origin: 'http://evil.test' }],
     ['PUT', key, { Origin: 'null' }],
     ['DELETE', key, { Origin: 'http://localhost:3000' }],
@@ -47,28 +47,28 @@ describe('a browser request', () => {
     ['GET', '/v1/status', { Host: 'rebound.evil.test' }],
     ['GET', '/metrics', { Origin: 'https://evil.test' }],
   ];
-  it.each(refused)('%s %s with %j is rejected', async (method, path, headers) => {
-    const { status, body } = await ask(method, path, { Host: here(), ...headers });
+  it.each(rejected)('%s %s with %j is rejected', async (method, path, headers) => {
+    const { status, body } = await send(method, path, { Host: here(), ...headers });
     expect(status).toBe(403);
     expect(JSON.parse(body)).toMatchObject({ code: 'origin-not-allowed', applied: 'nothing' });
-    expect((await ask('GET', key, {})).body).toBe('value');
+    expect((await send('GET', key, {})).body).toBe('value');
   });
 
-  const answered: [string, Record<string, string>][] = [
+  const allowed: [string, Record<string, string>][] = [
     ['from the same origin', { 'Sec-Fetch-Site': 'same-origin', 'Sec-Fetch-Mode': 'cors' }],
     ['that follows a link', { 'Sec-Fetch-Site': 'cross-site', 'Sec-Fetch-Mode': 'navigate' }],
     ['by an address', { Host: '127.0.0.1:1' }],
     ['by an IPv6 address', { Host: '[::1]:7401' }],
     ['by an allowed host name', { Host: 'Store.Test:80' }],
   ];
-  it.each(answered)('%s is served', async (_how, headers) => {
-    const { status, headers: fields } = await ask('GET', key, { Host: here(), ...headers });
+  it.each(allowed)('%s is served', async (_title, headers) => {
+    const { status, headers: fields } = await send('GET', key, { Host: here(), ...headers });
     expect(status).toBe(200);
     expect(fields['cross-origin-resource-policy']).toBe('same-origin');
   });
 
   it('can write from a same-origin page', async () => {
-    const { status } = await ask('PUT', '/v1/kv/own', { Host: here(), Origin: `http://${here()}` });
+    const { status } = await send('PUT', '/v1/kv/own', { Host: here(), Origin: `http://${here()}` });
     expect(status).toBe(201);
   });
 });
@@ -86,8 +86,12 @@ describe('pages of an allowed origin', () => {
     ['/v1/kv/a', 'GET, HEAD, PUT, POST, DELETE'],
     ['/v1/status', 'GET, HEAD'],
   ])('get a preflight response for %s that allows %s', async (path, methods) => {
-    const asking = { Origin: page, 'Access-Control-Request-Method': 'GET', 'Sec-Fetch-Site': 'cross-site' };
-    const { status, headers, body } = await ask('OPTIONS', path, asking, open);
+    const preflight = {
+      Origin: page,
+      'Access-Control-Request-Method': 'GET',
+      'Sec-Fetch-Site': 'cross-site',
+    };
+    const { status, headers, body } = await send('OPTIONS', path, preflight, open);
     expect([status, body]).toEqual([204, '']);
     expect(headers).toMatchObject({
       'access-control-allow-origin': page,
@@ -110,20 +114,20 @@ describe('pages of an allowed origin', () => {
       ['GET', '/v1/status', 200],
       ['GET', '/nowhere', 404],
     ] as const) {
-      const answer = await ask(method, path, { Origin: page, 'Sec-Fetch-Site': 'cross-site' }, open);
-      expect([path, answer.status]).toEqual([path, status]);
-      expect(answer.headers).toMatchObject(shared);
+      const response = await send(method, path, { Origin: page, 'Sec-Fetch-Site': 'cross-site' }, open);
+      expect([path, response.status]).toEqual([path, status]);
+      expect(response.headers).toMatchObject(shared);
     }
   });
 
   it('are the only ones that get cross-origin access', async () => {
     for (const method of ['OPTIONS', 'PUT', 'GET']) {
-      const answer = await ask(method, '/v1/kv/a', { Origin: 'https://app.test.evil' }, open);
-      expect([answer.status, answer.headers['access-control-allow-origin']]).toEqual([403, undefined]);
+      const response = await send(method, '/v1/kv/a', { Origin: 'https://app.test.evil' }, open);
+      expect([response.status, response.headers['access-control-allow-origin']]).toEqual([403, undefined]);
     }
-    const own = await ask('GET', '/v1/status', {}, open);
+    const own = await send('GET', '/v1/status', {}, open);
     expect(own.headers['access-control-allow-origin']).toBeUndefined();
-    const image = await ask('GET', '/v1/status', { 'Sec-Fetch-Site': 'cross-site' }, open);
+    const image = await send('GET', '/v1/status', { 'Sec-Fetch-Site': 'cross-site' }, open);
     expect(image.status).toBe(403);
   });
 });

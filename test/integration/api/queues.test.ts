@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { once } from 'node:events';
 import { Change } from '../../../node/cluster/watch/change.js';
-import { checkReply, kvPath, problemIn } from './openapi-validator.js';
+import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 
@@ -28,21 +28,21 @@ beforeEach(() => {
 
 const post = (path: string, headers: Record<string, string> = {}, body?: string) =>
   api.fetch(path, { method: 'POST', headers, ...(body === undefined ? {} : { body }) });
-const ask = (query: string, headers: Record<string, string> = {}) => post(`/v1/claim?${query}`, headers);
+const request = (query: string, headers: Record<string, string> = {}) => post(`/v1/claim?${query}`, headers);
 const enqueue = (body: string, headers: Record<string, string> = {}) =>
   post('/v1/kv?key=%7Bjobs%7D/&enqueue', headers, body);
 
 async function jobIn(response: Response): Promise<Job> {
-  const body = Buffer.from(await checkReply('POST', '/v1/claim', response)).toString();
+  const body = Buffer.from(await validateResponse('POST', '/v1/claim', response)).toString();
   return { status: response.status, ...(body === '' ? {} : (JSON.parse(body) as object)) };
 }
 
 const claim = async (query = 'prefix={jobs}/', headers: Record<string, string> = {}) =>
-  jobIn(await ask(query, headers));
+  jobIn(await request(query, headers));
 
 async function keyOf(response: Response): Promise<string> {
   expect(response.status).toBe(201);
-  const body = Buffer.from(await checkReply('POST', kvPath, response)).toString();
+  const body = Buffer.from(await validateResponse('POST', kvPath, response)).toString();
   return (JSON.parse(body) as { key: string }).key;
 }
 
@@ -81,7 +81,7 @@ describe('a queue', () => {
     const job = await claim('prefix={jobs}/', name);
     expect(await claim('prefix={jobs}/', name)).toEqual(job);
     await api.put(job.key ?? '', 'other');
-    expect(await problemIn('POST', '/v1/claim', await ask('prefix={jobs}/', name))).toMatchObject({
+    expect(await parseProblem('POST', '/v1/claim', await request('prefix={jobs}/', name))).toMatchObject({
       status: 409,
       code: 'ttl-expired',
     });
@@ -96,9 +96,9 @@ describe('a queue', () => {
     const store = jest.spyOn(api.store, 'write');
     // Replays the first request, which is the effect of a forged checksum.
     store.mockImplementationOnce((_forged, done) => api.store.write(first, done));
-    const forged = await ask('prefix={jobs}x/', name);
+    const forged = await request('prefix={jobs}x/', name);
     store.mockRestore();
-    expect(await problemIn('POST', '/v1/claim', forged)).toMatchObject({ code: 'idempotency-key-reused' });
+    expect(await parseProblem('POST', '/v1/claim', forged)).toMatchObject({ code: 'idempotency-key-reused' });
   });
 
   it('lets a claim be renewed and released', async () => {
@@ -106,11 +106,11 @@ describe('a queue', () => {
     const { key = '', version = '' } = await claim();
     const tag = { 'If-Match': `"${version}"` };
     const renewed = await post(`/v1/kv/${key}?renew=60`, tag);
-    const receipt = Buffer.from(await checkReply('POST', kvPath, renewed)).toString();
+    const receipt = Buffer.from(await validateResponse('POST', kvPath, renewed)).toString();
     expect(JSON.parse(receipt)).toMatchObject({ key, version, claimExpiresIn: 60 });
     expect((await claim()).status).toBe(204);
     const released = await post(`/v1/kv/${key}?release`, tag);
-    await checkReply('POST', kvPath, released);
+    await validateResponse('POST', kvPath, released);
     expect(released.status).toBe(200);
     expect((await post(`/v1/kv/${key}?release`, tag)).status).toBe(412);
     expect((await post(`/v1/kv/${key}?renew=60`, tag)).status).toBe(412);
@@ -132,7 +132,7 @@ describe('a queue', () => {
     [`prefix={jobs}/${'x'.repeat(1_000)}`, 'malformed-query', 'prefix'],
     ['key={jobs}/', 'unknown-parameter', 'key'],
   ])('rejects a claim with ?%s', async (query, code, word) => {
-    const problem = await problemIn('POST', '/v1/claim', await ask(query));
+    const problem = await parseProblem('POST', '/v1/claim', await request(query));
     expect(problem).toMatchObject({ status: 400, code });
     expect(problem.detail).toContain(word);
     expect(api.store.writes).toHaveLength(0);
@@ -150,7 +150,7 @@ describe('a queue', () => {
     ['key={jobs}/1&release', { 'If-Match': '*' }, 428, 'precondition-required'],
   ])('rejects ?%s', async (query, headers, status, code) => {
     const response = await post(`/v1/kv?${query}`, headers, 'x');
-    expect(await problemIn('POST', '/v1/kv', response)).toMatchObject({ status, code });
+    expect(await parseProblem('POST', '/v1/kv', response)).toMatchObject({ status, code });
     expect(api.store.writes).toHaveLength(0);
   });
 
@@ -158,7 +158,7 @@ describe('a queue', () => {
     const bodyBytes = 1024 * 1024;
     const largest = await keyOf(await enqueue('x'.repeat(bodyBytes)));
     expect((await claim()).key).toBe(largest);
-    const problem = await problemIn('POST', '/v1/kv', await enqueue('x'.repeat(bodyBytes + 1)));
+    const problem = await parseProblem('POST', '/v1/kv', await enqueue('x'.repeat(bodyBytes + 1)));
     expect(problem).toMatchObject({ status: 413, code: 'value-too-large' });
   });
 
@@ -173,8 +173,10 @@ describe('a queue', () => {
         read: ['{jobs}state'],
       };
       const response = await post('/v1/txn', {}, JSON.stringify(body));
-      if (response.status !== 200) return problemIn('POST', '/v1/txn', response);
-      return JSON.parse(Buffer.from(await checkReply('POST', '/v1/txn', response)).toString()) as unknown;
+      if (response.status !== 200) return parseProblem('POST', '/v1/txn', response);
+      return JSON.parse(
+        Buffer.from(await validateResponse('POST', '/v1/txn', response)).toString(),
+      ) as unknown;
     };
     const done = await transact('{jobs}state');
     expect(done).toMatchObject({
@@ -189,14 +191,18 @@ describe('a queue', () => {
   it('withholds a job that is released with a delay', async () => {
     await enqueue('x');
     const { key = '', version = '' } = await claim();
-    await checkReply('POST', kvPath, await post(`/v1/kv/${key}?release=5`, { 'If-Match': `"${version}"` }));
+    await validateResponse(
+      'POST',
+      kvPath,
+      await post(`/v1/kv/${key}?release=5`, { 'If-Match': `"${version}"` }),
+    );
     expect((await claim()).status).toBe(204);
   });
 });
 
 describe('retries', () => {
   async function bodyOf(path: string, response: Response): Promise<Record<string, string>> {
-    return JSON.parse(Buffer.from(await checkReply('POST', path, response)).toString()) as Record<
+    return JSON.parse(Buffer.from(await validateResponse('POST', path, response)).toString()) as Record<
       string,
       string
     >;
@@ -221,16 +227,16 @@ describe('retries', () => {
     expect((await claim()).status).toBe(204);
     const redrive = (name: string) => post(`/v1/redrive?key=${dead.key}`, { 'Idempotency-Key': name });
     await api.put(key, 'in the way');
-    expect(await problemIn('POST', '/v1/redrive', await redrive('a'))).toMatchObject({ status: 412 });
+    expect(await parseProblem('POST', '/v1/redrive', await redrive('a'))).toMatchObject({ status: 412 });
     await api.fetch(`/v1/kv/${key}`, { method: 'DELETE' });
     for (const name of ['b', 'b'])
       expect(await bodyOf('/v1/redrive', await redrive(name))).toMatchObject({ key });
-    expect(await problemIn('POST', '/v1/redrive', await redrive('c'))).toMatchObject({ status: 404 });
+    expect(await parseProblem('POST', '/v1/redrive', await redrive('c'))).toMatchObject({ status: 404 });
     expect(await claim()).toMatchObject({ key, value: 'poison', contentType: 'text/plain', attempt: 1 });
   });
 
   it.each(['', '{jobs}/1', 'jobs/~dead/1~1-1'])('rejects a redrive of "%s"', async (key) => {
-    const problem = await problemIn('POST', '/v1/redrive', await post(`/v1/redrive?key=${key}`));
+    const problem = await parseProblem('POST', '/v1/redrive', await post(`/v1/redrive?key=${key}`));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
   });
 
@@ -276,9 +282,9 @@ describe('a blocking claim', () => {
     const { sink } = await watching();
     while (api.store.writes.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
     const jobs = [await keyOf(await enqueue('a')), await keyOf(await enqueue('b'))];
-    const asked = api.store.writes.length;
+    const writesBefore = api.store.writes.length;
     sink.changes([appended(true)]);
-    expect(api.store.writes).toHaveLength(asked);
+    expect(api.store.writes).toHaveLength(writesBefore);
     sink.changes([appended()]);
     const got = await Promise.all(replies);
     expect(got.map(({ key }) => key).sort()).toEqual(jobs);
@@ -307,7 +313,7 @@ describe('a blocking claim', () => {
   });
 
   it('returns no job when the wait times out or the watch is closed', async () => {
-    const late = await ask('prefix={jobs}/&wait=1');
+    const late = await request('prefix={jobs}/&wait=1');
     expect(late.headers.get('Kvorum-Waited-Seconds')).toMatch(/^\d+\.\d{3}$/);
     expect((await jobIn(late)).status).toBe(204);
     api.store.watches.length = 0;
@@ -317,12 +323,12 @@ describe('a blocking claim', () => {
   });
 
   it('fails instead of reporting an empty queue when the worker has lost its quorum', async () => {
-    const reply = ask(waiting);
+    const reply = request(waiting);
     const { sink } = await watching();
-    api.store.refusal = 'noQuorum';
+    api.store.rejection = 'noQuorum';
     sink.ended();
     const { status } = await reply;
-    api.store.refusal = null;
+    api.store.rejection = null;
     expect(status).toBe(503);
   });
 
@@ -333,10 +339,10 @@ describe('a blocking claim', () => {
     connection.socket.end();
     await once(serverSocket, 'end');
     await enqueue('a');
-    const asked = api.store.writes.length;
+    const writesBefore = api.store.writes.length;
     watch.sink.changes([appended()]);
     expect(watch.isStopped).toBe(true);
-    expect(api.store.writes).toHaveLength(asked);
+    expect(api.store.writes).toHaveLength(writesBefore);
     expect((await claim()).status).toBe(200);
   });
 });

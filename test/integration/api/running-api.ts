@@ -11,7 +11,7 @@ import { LatencyHistory } from '../../../core/status-snapshot/latency-history.js
 import { SystemClock } from '../../../platform/time/clock.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 import { MemoryStore } from './memory-store.js';
 
 export class RunningApi {
@@ -19,7 +19,7 @@ export class RunningApi {
   readonly logLines: string[] = [];
   readonly api: Api;
   reconfigurationAgeMs = 0;
-  ring: RingRecord | null = ringOf(7, 3, 'a');
+  ring: RingRecord | null = buildRing(7, 3, 'a');
   readonly latency = new LatencyHistory();
   notReady: string | null = null;
   port = 0;
@@ -140,11 +140,11 @@ export class RawConnection {
   }
 
   /** Waits until the given text, or the given number of bytes, has been received. */
-  async untilReceived(wanted: string | number): Promise<string> {
+  async untilReceived(desired: string | number): Promise<string> {
     const has = () =>
-      typeof wanted === 'string' ? this.received.includes(wanted) : this.received.length >= wanted;
+      typeof desired === 'string' ? this.received.includes(desired) : this.received.length >= desired;
     await this.until(() => has() || this.isClosed);
-    if (!has()) throw new Error(`closed before ${wanted} came: ${this.received}`);
+    if (!has()) throw new Error(`closed before ${desired} came: ${this.received}`);
     return this.received;
   }
 

@@ -4,7 +4,7 @@ import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import type { CompiledPolicy } from '../../../platform/access/compiled-policy.js';
 import type { RateLimits } from '../../../platform/access/rate-limits.js';
-import { TokenMaker } from '../../support/token-issuer.js';
+import { FakeTokenIssuer } from '../../support/token-issuer.js';
 import { RunningApi } from './running-api.js';
 
 const teams: AccessGrant = {
@@ -14,7 +14,7 @@ const teams: AccessGrant = {
   limits: null,
 };
 
-let maker: TokenMaker;
+let tokenIssuer: FakeTokenIssuer;
 let gate: PolicyAuthorizer;
 let api: RunningApi;
 let rules: CompiledPolicy;
@@ -22,8 +22,8 @@ let wall = Date.now();
 
 beforeEach(async () => {
   wall = Date.now();
-  maker = await TokenMaker.create();
-  rules = { mode: 'enforce', grants: [teams], issuers: [maker.known] };
+  tokenIssuer = await FakeTokenIssuer.create();
+  rules = { mode: 'enforce', grants: [teams], issuers: [tokenIssuer.known] };
   const audit = { level: 'none', append: () => undefined } as const;
   gate = new PolicyAuthorizer({ isInternal: () => false, audit, help: 'Mount a token.', wall: () => wall });
   gate.adopt(rules);
@@ -36,7 +36,7 @@ const put = async (key: string, token: string) => api.put(encodeURIComponent(key
 const detailOf = async (response: Response) => ((await response.json()) as { detail: string }).detail;
 
 it('lets a pod use the keys of its own namespace, starting with its first request', async () => {
-  const token = await maker.token('shop/cart');
+  const token = await tokenIssuer.token('shop/cart');
   expect((await put('shop/1', token)).status).toBe(201);
   const foreign = await put('shopping/1', token);
   expect(foreign.status).toBe(403);
@@ -45,7 +45,7 @@ it('lets a pod use the keys of its own namespace, starting with its first reques
   );
   const unknown = await api.put('shop%2F1', 'x');
   expect([unknown.status, await detailOf(unknown)]).toEqual([401, expect.stringContaining('Mount a token.')]);
-  const whoami = await api.fetch('/v1/whoami', { headers: bearer(await maker.token('blog/web')) });
+  const whoami = await api.fetch('/v1/whoami', { headers: bearer(await tokenIssuer.token('blog/web')) });
   expect(await whoami.json()).toMatchObject({
     subject: 'the ServiceAccount blog/web',
     rules: [{ keys: ['blog/*'] }],
@@ -53,22 +53,22 @@ it('lets a pod use the keys of its own namespace, starting with its first reques
 });
 
 it('explains why a token is rejected', async () => {
-  const expired = await maker.token('shop/cart', { exp: Math.floor(wall / 1_000) - 60 });
-  const stolen = await (await TokenMaker.create()).token('shop/cart');
+  const expired = await tokenIssuer.token('shop/cart', { exp: Math.floor(wall / 1_000) - 60 });
+  const stolen = await (await FakeTokenIssuer.create()).token('shop/cart');
   for (const [token, reason] of [
     [expired, 'has expired'],
     [stolen, 'signature verification failed'],
   ] as const) {
     for (let times = 0; times < 2; times += 1) {
-      const refused = await put('shop/1', token);
-      expect([refused.status, await detailOf(refused)]).toEqual([401, expect.stringContaining(reason)]);
+      const rejected = await put('shop/1', token);
+      expect([rejected.status, await detailOf(rejected)]).toEqual([401, expect.stringContaining(reason)]);
     }
   }
   expect(api.store.writes).toEqual([]);
 });
 
 it('accepts a token once it becomes valid, even if it was rejected as too early', async () => {
-  const token = await maker.token('shop/cart', { nbf: Math.floor(wall / 1_000) + 15 });
+  const token = await tokenIssuer.token('shop/cart', { nbf: Math.floor(wall / 1_000) + 15 });
   const early = await put('shop/1', token);
   expect([early.status, await detailOf(early)]).toEqual([401, expect.stringContaining('nbf')]);
   wall += 6_000;
@@ -77,32 +77,34 @@ it('accepts a token once it becomes valid, even if it was rejected as too early'
 
 it('receives the whole body of a request whose token must be verified first', async () => {
   const large = 'x'.repeat(300_000);
-  const response = await api.put('shop%2Flarge', large, bearer(await maker.token('shop/cart')));
+  const response = await api.put('shop%2Flarge', large, bearer(await tokenIssuer.token('shop/cart')));
   expect(response.status).toBe(201);
   expect(api.store.writes.map(({ value }) => value.length)).toEqual([large.length]);
 });
 
 it('authorizes every operation of a batch after verifying a new token', async () => {
   const operations = ['shop/1', 'blog/1'].map((key) => ({ op: 'put', key, value: 'x' }));
-  const asked = await api.fetch('/v1/batch', {
+  const requested = await api.fetch('/v1/batch', {
     method: 'POST',
     body: JSON.stringify(operations),
-    headers: { ...bearer(await maker.token('shop/cart')), 'Content-Type': 'application/json' },
+    headers: { ...bearer(await tokenIssuer.token('shop/cart')), 'Content-Type': 'application/json' },
   });
-  expect(asked.status).toBe(403);
+  expect(requested.status).toBe(403);
   expect(api.store.writes).toEqual([]);
 });
 
 async function watching(token: string): Promise<Response> {
   // The server closes the connection of a revoked watch, so the next request must not reuse it.
-  const asked = api.fetch('/v1/watch?prefix=shop/', { headers: { ...bearer(token), Connection: 'close' } });
+  const requested = api.fetch('/v1/watch?prefix=shop/', {
+    headers: { ...bearer(token), Connection: 'close' },
+  });
   while (api.store.watches.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
   api.store.watches[0]?.sink.live();
-  return asked;
+  return requested;
 }
 
 it('closes a watch on revocation, but not when unrelated rules change', async () => {
-  const response = await watching(await maker.token('shop/cart'));
+  const response = await watching(await tokenIssuer.token('shop/cart'));
   gate.adopt({ ...rules, grants: [...rules.grants, { ...teams, name: 'more' }] });
   expect(api.store.watches[0]?.isStopped).toBe(false);
   gate.adopt({ ...rules, grants: [] });
@@ -111,12 +113,12 @@ it('closes a watch on revocation, but not when unrelated rules change', async ()
 });
 
 it("closes a watch when its token's signing key is removed, and when the token expires", async () => {
-  const first = await watching(await maker.token('shop/cart'));
-  gate.adopt({ ...rules, issuers: [(await TokenMaker.create('k2')).known] });
+  const first = await watching(await tokenIssuer.token('shop/cart'));
+  gate.adopt({ ...rules, issuers: [(await FakeTokenIssuer.create('k2')).known] });
   await first.text();
   gate.adopt(rules);
   api.store.watches.length = 0;
-  const second = await watching(await maker.token('shop/cart', { exp: Math.floor(wall / 1_000) + 60 }));
+  const second = await watching(await tokenIssuer.token('shop/cart', { exp: Math.floor(wall / 1_000) + 60 }));
   wall += 3_600_000;
   await second.text();
   expect(api.store.watches[0]?.isStopped).toBe(true);
@@ -134,9 +136,9 @@ it('closes existing unauthenticated watches when enforcement is enabled', async 
 
 it('limits the number of new tokens verified per second', async () => {
   const accounts = Array.from({ length: 230 }, (_, index) => `shop/a${index}`);
-  const made = await Promise.all(accounts.map((account) => maker.token(account)));
+  const created = await Promise.all(accounts.map((account) => tokenIssuer.token(account)));
   // All checks run synchronously, so they fall into the same one-second window.
-  const asked = made.map((token) => {
+  const requested = created.map((token) => {
     try {
       gate.check({ authorization: `Bearer ${token}`, requestId: '', address: '' }, { type: 'view' });
       return 'let in';
@@ -144,12 +146,12 @@ it('limits the number of new tokens verified per second', async () => {
       return (error as { code: string }).code;
     }
   });
-  expect(asked.filter((code) => code === 'unauthenticated')).toHaveLength(200);
-  expect(asked.filter((code) => code === 'overloaded')).toHaveLength(30);
+  expect(requested.filter((code) => code === 'unauthenticated')).toHaveLength(200);
+  expect(requested.filter((code) => code === 'overloaded')).toHaveLength(30);
 });
 
 it('does not let forged tokens from one address exhaust the verification budget of others', async () => {
-  const forger = await TokenMaker.create();
+  const forger = await FakeTokenIssuer.create();
   const codeOf = (token: string, address: string) => {
     try {
       gate.check({ authorization: `Bearer ${token}`, requestId: '', address }, { type: 'view' });
@@ -160,17 +162,17 @@ it('does not let forged tokens from one address exhaust the verification budget 
   };
   for (let index = 0; index < 20; index += 1)
     await gate.awaitVerification(`Bearer ${await forger.token(`shop/a${index}`)}`, '10.0.0.7');
-  const fresh = await maker.token('shop/cart');
+  const fresh = await tokenIssuer.token('shop/cart');
   expect([codeOf(fresh, '10.0.0.7'), codeOf(fresh, '10.0.0.8')]).toEqual(['overloaded', 'unauthenticated']);
 });
 
 it('applies rate limits to status endpoints and imports', async () => {
-  const statuses = async (ask: () => Promise<Response>) => {
-    const asked: number[] = [];
-    for (let times = 0; times < 10; times += 1) asked.push((await ask()).status);
-    return asked;
+  const statuses = async (request: () => Promise<Response>) => {
+    const requested: number[] = [];
+    for (let times = 0; times < 10; times += 1) requested.push((await request()).status);
+    return requested;
   };
-  const headers = bearer(await maker.token('shop/cart'));
+  const headers = bearer(await tokenIssuer.token('shop/cart'));
   const limited = (limits: Partial<RateLimits>) => {
     const all = { requestsPerSecond: Infinity, bytesPerSecond: Infinity, ...limits };
     gate.adopt({ ...rules, grants: [{ ...teams, limits: all }] });
@@ -189,11 +191,11 @@ it('applies rate limits to status endpoints and imports', async () => {
 it('rate-limits each identity separately', async () => {
   const limits = { requestsPerSecond: 2, bytesPerSecond: Infinity };
   gate.adopt({ ...rules, grants: [{ ...teams, limits }] });
-  const [cart, web] = [await maker.token('shop/cart'), await maker.token('shop/web')];
-  const asked: number[] = [];
-  while (!asked.includes(429)) asked.push((await put('shop/1', cart)).status);
-  const refused = await put('shop/1', cart);
-  expect([refused.status, refused.headers.get('Retry-After')]).toEqual([429, '1']);
-  expect(await refused.json()).toMatchObject({ code: 'rate-limited', applied: 'nothing' });
+  const [cart, web] = [await tokenIssuer.token('shop/cart'), await tokenIssuer.token('shop/web')];
+  const requested: number[] = [];
+  while (!requested.includes(429)) requested.push((await put('shop/1', cart)).status);
+  const rejected = await put('shop/1', cart);
+  expect([rejected.status, rejected.headers.get('Retry-After')]).toEqual([429, '1']);
+  expect(await rejected.json()).toMatchObject({ code: 'rate-limited', applied: 'nothing' });
   expect((await put('shop/1', web)).status).toBe(200);
 });

@@ -5,7 +5,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { openApi30Document, openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { dataRoutes } from '../../../node/rest/data-routes.js';
-import { checkReply, problemIn } from './openapi-validator.js';
+import { validateResponse, parseProblem } from './openapi-validator.js';
 import { registerGatewayMetrics } from '../../../node/rest/api-metrics.js';
 import { timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';
 import type { Activity } from '../../../node/telemetry/status/activity.js';
@@ -22,7 +22,7 @@ afterEach(() => api.stop());
 async function read(declaredPath: string, path = declaredPath): Promise<unknown> {
   const response = await api.fetch(path);
   expect(response.status).toBe(200);
-  const body = await checkReply('GET', declaredPath, response);
+  const body = await validateResponse('GET', declaredPath, response);
   return JSON.parse(new TextDecoder().decode(body)) as unknown;
 }
 
@@ -109,14 +109,14 @@ describe('status endpoints', () => {
     expect(slots.every(({ slot, failed }) => slot >= before && failed === 0)).toBe(true);
     expect(disk?.freeBytes).toBeGreaterThan(0);
     expect(await read('/v1/activity', `/v1/activity?since=${before + 1_000}`)).toMatchObject({ slots: [] });
-    const problem = await problemIn('GET', '/v1/activity', await api.fetch('/v1/activity?since=x'));
+    const problem = await parseProblem('GET', '/v1/activity', await api.fetch('/v1/activity?since=x'));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
   });
 
   it('report the number of failed requests of all types', async () => {
-    api.store.refusal = 'noQuorum';
-    const asked = ['/v1/kv/a', '/v1/keys'].map(async (path) => (await api.fetch(path)).status);
-    expect(await Promise.all(asked)).toEqual([503, 503]);
+    api.store.rejection = 'noQuorum';
+    const requested = ['/v1/kv/a', '/v1/keys'].map(async (path) => (await api.fetch(path)).status);
+    expect(await Promise.all(requested)).toEqual([503, 503]);
     expect((await api.put('a', 'x')).status).toBe(503);
     const { slots } = (await read('/v1/activity')) as Activity;
     expect(slots.reduce((sum, { failed }) => sum + failed, 0)).toBe(3);
@@ -132,7 +132,7 @@ describe('status endpoints', () => {
   it.each(['', '%', '%FF', '%00', 'k'.repeat(1_025)])(
     'reject invalid key %# in an explain request',
     async (key) => {
-      const problem = await problemIn('GET', '/v1/explain/{key}', await api.fetch(`/v1/explain/${key}`));
+      const problem = await parseProblem('GET', '/v1/explain/{key}', await api.fetch(`/v1/explain/${key}`));
       expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
     },
   );
@@ -144,7 +144,7 @@ describe('status endpoints', () => {
     };
     const views = { ring: failing, status: failing, explain: failing, activity: failing };
     api = await new RunningApi({}, { statusProviders: views }).start();
-    const problem = await problemIn('GET', '/v1/status', await api.fetch('/v1/status'));
+    const problem = await parseProblem('GET', '/v1/status', await api.fetch('/v1/status'));
     expect(problem).toMatchObject({ status: 500, code: 'internal', retryable: false });
     expect(JSON.stringify(problem)).not.toContain('secret');
     expect(api.logLines.join()).toContain('a secret');
@@ -157,7 +157,7 @@ describe('status endpoints', () => {
       ['/v1/ring', '/v1/ring'],
       ['/v1/explain/{key}', '/v1/explain/a'],
     ] as const)
-      expect(await problemIn('GET', declared, await api.fetch(path))).toMatchObject({ status: 503 });
+      expect(await parseProblem('GET', declared, await api.fetch(path))).toMatchObject({ status: 503 });
   });
 });
 
@@ -167,7 +167,7 @@ describe('probes', () => {
     api.notReady = 'no ring yet';
     expect(await read('/livez')).toEqual({ status: 'ok' });
     for (const path of ['/readyz', '/startupz']) {
-      const problem = await problemIn('GET', path, await api.fetch(path));
+      const problem = await parseProblem('GET', path, await api.fetch(path));
       expect(problem).toMatchObject({ status: 503, detail: 'no ring yet' });
     }
   });
@@ -229,7 +229,7 @@ describe('methods', () => {
     for (const method of ['POST', 'PUT', 'DELETE']) {
       const response = await api.fetch(path, { method });
       expect(response.headers.get('Allow')).toBe('GET, HEAD');
-      expect(await problemIn('GET', path, response)).toMatchObject({ status: 405 });
+      expect(await parseProblem('GET', path, response)).toMatchObject({ status: 405 });
     }
   });
 });
@@ -242,7 +242,7 @@ describe('metrics', () => {
     await api.fetch('/v1/kv/a', { method: 'PATCH' });
     await api.fetch('/v1/kv/a', { method: 'POST' });
     const response = await api.fetch('/metrics');
-    const text = new TextDecoder().decode(await checkReply('GET', '/metrics', response));
+    const text = new TextDecoder().decode(await validateResponse('GET', '/metrics', response));
     expect(text).toContain('kvorum_requests_total{method="PUT",code="201"} 1');
     expect(text).toContain('kvorum_requests_total{method="PUT",code="200"} 1');
     expect(text).toContain('kvorum_requests_total{method="GET",code="404"} 1');

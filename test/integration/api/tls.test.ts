@@ -14,15 +14,15 @@ import { fetchFromProcess } from '../../../platform/http/internal-client.js';
 import { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
-import { CertificateFolder } from '../../support/certificates.js';
+import { CertificateDirectory } from '../../support/certificates.js';
 import { RawConnection, RunningApi } from './running-api.js';
 
-const certificates = new CertificateFolder();
+const certificates = new CertificateDirectory();
 const { ca } = certificates;
 const keys = new ClusterKeys();
 keys.replace('a1'.repeat(32), 'the test');
-const strangers = new ClusterKeys();
-strangers.replace('b2'.repeat(32), 'the test');
+const otherKeys = new ClusterKeys();
+otherKeys.replace('b2'.repeat(32), 'the test');
 const apis: RunningApi[] = [];
 afterEach(() => Promise.all(apis.splice(0).map((api) => api.stop())));
 afterAll(() => certificates.remove());
@@ -41,7 +41,7 @@ interface Answer {
   body: string;
 }
 
-function ask(api: RunningApi, path: string, options: RequestOptions = {}, value?: string): Promise<Answer> {
+function send(api: RunningApi, path: string, options: RequestOptions = {}, value?: string): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const target = { host: '127.0.0.1', port: api.port, path, ca, agent: false, ...options };
     const sent = request(target, (response) => {
@@ -72,12 +72,12 @@ describe('clients', () => {
   ] as const)('are accepted or rejected according to the TLS mode %s', async (mode, plain, hasTls) => {
     const { api, tls } = await started(mode);
     api.store.rows.clear();
-    const put = ask(api, '/v1/kv/a', { method: 'PUT' }, 'by TLS').then(({ status }) => status);
+    const put = send(api, '/v1/kv/a', { method: 'PUT' }, 'by TLS').then(({ status }) => status);
     expect(await put.catch(() => 0)).toBe(hasTls ? 201 : 0);
     if (!hasTls) await api.put('a', 'plaintext');
     expect(await plainStatus(api)).toBe(plain);
     for (const path of ['/livez', '/v1/status', '/v1/kv/a'])
-      if (hasTls) expect([path, (await ask(api, path)).status]).toEqual([path, 200]);
+      if (hasTls) expect([path, (await send(api, path)).status]).toEqual([path, 200]);
     const counted = { none: [0, 0], optional: [1, 0], required: [0, 1] }[mode];
     expect([tls.plaintextCounts.served, tls.plaintextCounts.rejected]).toEqual(counted);
     expect(tls.takePlaintextAddresses()).toEqual(mode === 'none' ? [] : ['127.0.0.1']);
@@ -92,8 +92,8 @@ describe('clients', () => {
   it('can send large values, and fragmented or pipelined requests, over TLS', async () => {
     const { api } = await started('optional');
     const value = 'v'.repeat(1_000_000);
-    expect((await ask(api, '/v1/kv/big', { method: 'PUT' }, value)).status).toBe(201);
-    expect((await ask(api, '/v1/kv/big')).body).toBe(value);
+    expect((await send(api, '/v1/kv/big', { method: 'PUT' }, value)).status).toBe(201);
+    expect((await send(api, '/v1/kv/big')).body).toBe(value);
     const connection = new RawConnection(await secured(api));
     for (const byte of get('/v1/kv/none')) {
       connection.send(byte);
@@ -120,15 +120,15 @@ describe('clients', () => {
 
   it('lose plaintext watches when TLS becomes required, and keep TLS watches', async () => {
     const { api, tls } = await started('optional');
-    const begun = async (count: number) => {
+    const waitForHandshakes = async (count: number) => {
       while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
       api.store.watches[count - 1]?.sink.live();
     };
     const plain = api.fetch('/v1/watch?prefix=a');
-    await begun(1);
+    await waitForHandshakes(1);
     const secure = new RawConnection(await secured(api));
     secure.send(get('/v1/watch?prefix=a'));
-    await begun(2);
+    await waitForHandshakes(2);
     await secure.untilReceived('event: synced');
     tls.mode = 'required';
     api.api.recheck();
@@ -148,7 +148,7 @@ describe('a TLS handshake', () => {
     const noise = connect(api.port, '127.0.0.1');
     noise.write(Buffer.concat([Buffer.of(0x16), Buffer.alloc(500, 7)]));
     await new RawConnection(noise).untilClosed();
-    expect((await ask(api, '/livez')).status).toBe(200);
+    expect((await send(api, '/livez')).status).toBe(200);
   });
 
   it('resumes a session on any worker of the cluster', async () => {
@@ -181,7 +181,7 @@ describe('a TLS handshake', () => {
 });
 
 describe('cluster processes', () => {
-  const question = (api: RunningApi) => ({
+  const requestOptions = (api: RunningApi) => ({
     url: api.url('/v1/status'),
     timeoutMs: 5_000,
     maxBytes: 1_000_000,
@@ -191,16 +191,16 @@ describe('cluster processes', () => {
     'authenticate with the cluster key in TLS mode %s',
     async (mode) => {
       const { api } = await started(mode);
-      const answer = await fetchFromProcess(keys, question(api));
-      expect(answer).toMatchObject({ reportedBy: 'a' });
-      await expect(fetchFromProcess(strangers, question(api))).rejects.toThrow();
+      const response = await fetchFromProcess(keys, requestOptions(api));
+      expect(response).toMatchObject({ reportedBy: 'a' });
+      await expect(fetchFromProcess(otherKeys, requestOptions(api))).rejects.toThrow();
     },
   );
 
   it('do not fall back to plaintext', async () => {
     const api = await new RunningApi().start();
     apis.push(api);
-    await expect(fetchFromProcess(keys, question(api))).rejects.toThrow();
+    await expect(fetchFromProcess(keys, requestOptions(api))).rejects.toThrow();
   });
 });
 
@@ -219,17 +219,17 @@ describe('the loopback bypass', () => {
     const audit = { level: 'none', append: () => undefined } as const;
     const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });
-    const door = new LoopbackBypass(true);
+    const bypass = new LoopbackBypass(true);
     const { api } = await started('optional', {
-      loopbackBypass: door,
+      loopbackBypass: bypass,
       authorizer: gate,
       allowedOrigins: ['*'],
     });
     const own = api.url('');
     for (const path of ['/v1/kv/a', '/v1/status', '/v1/whoami']) {
-      const ask = async (Origin: string) => (await api.fetch(path, { headers: { Origin } })).status;
-      expect([path, await ask('https://app.example')]).toEqual([path, 401]);
-      expect([path, await ask(own)]).toEqual([path, path === '/v1/kv/a' ? 404 : 200]);
+      const send = async (Origin: string) => (await api.fetch(path, { headers: { Origin } })).status;
+      expect([path, await send('https://app.example')]).toEqual([path, 401]);
+      expect([path, await send(own)]).toEqual([path, path === '/v1/kv/a' ? 404 : 200]);
     }
   });
 });

@@ -3,7 +3,7 @@
  * specification.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { checkReply, kvPath, problemIn } from './openapi-validator.js';
+import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(() => api.stop());
 beforeEach(() => {
   api.store.rows.clear();
-  api.store.refusal = null;
+  api.store.rejection = null;
   api.store.formatVersion = 2;
 });
 
@@ -24,7 +24,7 @@ function transact(body: unknown, headers: Record<string, string> = {}): Promise<
 async function done(body: unknown, headers: Record<string, string> = {}) {
   const response = await transact(body, headers);
   const replayed = response.headers.get('Idempotency-Replayed');
-  const text = new TextDecoder().decode(await checkReply('POST', '/v1/txn', response));
+  const text = new TextDecoder().decode(await validateResponse('POST', '/v1/txn', response));
   return { status: response.status, replayed, ...(JSON.parse(text) as object) };
 }
 
@@ -58,7 +58,7 @@ describe('a transaction', () => {
   it('applies nothing when a condition fails, and returns the current rows', async () => {
     await api.put('a', 'old');
     const response = await transact({ if: [{ key: 'a', version: '9-9' }], do: [{ op: 'delete', key: 'a' }] });
-    const problem = await problemIn('POST', '/v1/txn', response);
+    const problem = await parseProblem('POST', '/v1/txn', response);
     expect(problem).toMatchObject({
       code: 'precondition-failed',
       applied: 'nothing',
@@ -93,7 +93,7 @@ describe('a transaction', () => {
     ['a fraction', { do: [{ op: 'increment', key: 'a', by: 0.5 }] }, 'malformed-body'],
     ['a list', [], 'malformed-body'],
   ])('is rejected for %s', async (_name, body, code) => {
-    expect(await problemIn('POST', '/v1/txn', await transact(body))).toMatchObject({
+    expect(await parseProblem('POST', '/v1/txn', await transact(body))).toMatchObject({
       code,
       applied: 'nothing',
     });
@@ -111,7 +111,7 @@ describe('a transaction', () => {
     [{ read: 'a' }, 'the body: read must be a JSON array'],
     [{ read: Array(1_001).fill(0) }, 'the body: read has 1001 items'],
   ])('names the position and the field of an error (%#)', async (body, message) => {
-    expect((await problemIn('POST', '/v1/txn', await transact(body))).detail).toContain(message);
+    expect((await parseProblem('POST', '/v1/txn', await transact(body))).detail).toContain(message);
   });
 
   it('treats null as an absent list or bound', async () => {
@@ -121,7 +121,7 @@ describe('a transaction', () => {
 
   it('is unavailable until the data format supports it', async () => {
     api.store.formatVersion = 1;
-    const problem = await problemIn('POST', '/v1/txn', await transact({ do: [put('a')] }));
+    const problem = await parseProblem('POST', '/v1/txn', await transact({ do: [put('a')] }));
     expect(problem).toMatchObject({ status: 501, code: 'upgrade-not-finalized' });
   });
 });
@@ -130,26 +130,26 @@ describe('a counter', () => {
   it('starts from zero, enforces its bounds, and requires an integer value', async () => {
     const values = [];
     for (const query of ['increment=5', 'increment=-2&min=0', 'increment=0']) {
-      const body = await checkReply('POST', kvPath, await increment('hits', query));
+      const body = await validateResponse('POST', kvPath, await increment('hits', query));
       values.push((JSON.parse(new TextDecoder().decode(body)) as { value: number }).value);
     }
     expect(values).toEqual([5, 3, 3]);
     const below = await increment('hits', 'increment=-4&min=0');
-    expect(await problemIn('POST', kvPath, below)).toMatchObject({ status: 409, code: 'out-of-bounds' });
+    expect(await parseProblem('POST', kvPath, below)).toMatchObject({ status: 409, code: 'out-of-bounds' });
     expect(await (await api.fetch('/v1/kv/hits')).text()).toBe('3');
     await api.put('text', 'three');
-    const text = await problemIn('POST', kvPath, await increment('text', 'increment=1'));
+    const text = await parseProblem('POST', kvPath, await increment('text', 'increment=1'));
     expect(text.code).toBe('not-an-integer');
   });
 
   it('keeps the TTL that it was created with, regardless of later increments', async () => {
     for (const query of ['increment=1&max=2&ttl=60', 'increment=1&max=2&ttl=6000'])
-      await checkReply('POST', kvPath, await increment('minute', query));
+      await validateResponse('POST', kvPath, await increment('minute', query));
     const left = (await api.fetch('/v1/kv/minute?includeTtl=true')).headers.get('Kvorum-Expires-In');
     expect(Number(left)).toBeGreaterThan(0);
     expect(Number(left)).toBeLessThanOrEqual(60);
-    await checkReply('POST', kvPath, await increment('for-ever', 'increment=1'));
-    await checkReply('POST', kvPath, await increment('for-ever', 'increment=1&ttl=60'));
+    await validateResponse('POST', kvPath, await increment('for-ever', 'increment=1'));
+    await validateResponse('POST', kvPath, await increment('for-ever', 'increment=1&ttl=60'));
     const reply = await api.fetch('/v1/kv/for-ever?includeTtl=true');
     expect(reply.headers.get('Kvorum-Expires-In')).toBeNull();
   });
@@ -161,6 +161,6 @@ describe('a counter', () => {
     ['increment=1&min=a'],
     ['increment=1&ttl=0'],
   ])('rejects ?%s', async (query) => {
-    expect((await problemIn('POST', kvPath, await increment('n', query))).code).toBe('malformed-query');
+    expect((await parseProblem('POST', kvPath, await increment('n', query))).code).toBe('malformed-query');
   });
 });

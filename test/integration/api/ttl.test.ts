@@ -1,7 +1,7 @@
 /** TTLs, renewals and retries on every write path. Each response is checked against the OpenAPI document. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { checkReply, kvPath } from './openapi-validator.js';
+import { validateResponse, kvPath } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -36,7 +36,7 @@ async function send(
 ): Promise<Body> {
   const response = await api.fetch(target, { method, body, headers });
   const path = target.startsWith('/v1/kv/') ? kvPath : target.replace(/\?.*/, '');
-  const text = new TextDecoder().decode(await checkReply(method, path, response));
+  const text = new TextDecoder().decode(await validateResponse(method, path, response));
   return { ...(JSON.parse(text) as object), status: response.status };
 }
 

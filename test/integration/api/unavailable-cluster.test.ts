@@ -4,7 +4,7 @@
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { NotAppliedReason } from '../../../core/protocol/model/operation.js';
-import { kvPath, problemIn } from './openapi-validator.js';
+import { kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -24,11 +24,11 @@ describe('a write that was not applied', () => {
     ['full', 507, 'disk-full', '1'],
     ['idempotencyConflict', 422, 'idempotency-key-reused', null],
   ])('because of %s returns %d', async (reason, status, code, retryAfter) => {
-    api.store.refusal = reason;
+    api.store.rejection = reason;
     for (const method of ['PUT', 'DELETE']) {
       const response = await api.fetch('/v1/kv/a', { method, body: method === 'PUT' ? 'x' : null });
       expect(response.headers.get('Retry-After')).toBe(retryAfter);
-      const problem = await problemIn(method, kvPath, response);
+      const problem = await parseProblem(method, kvPath, response);
       expect(problem).toMatchObject({ status, code, applied: 'nothing', retryable: retryAfter !== null });
       expect(problem.detail).toContain(`because ${reason}`);
     }
@@ -37,11 +37,11 @@ describe('a write that was not applied', () => {
 
 describe('a write whose outcome is unknown', () => {
   it('returns 504 and explains that it may have been applied', async () => {
-    api.store.refusal = 'unknown';
+    api.store.rejection = 'unknown';
     for (const method of ['PUT', 'DELETE']) {
       const response = await api.fetch('/v1/kv/a', { method, body: method === 'PUT' ? 'x' : null });
       expect(response.headers.get('Retry-After')).toBeNull();
-      const problem = await problemIn(method, kvPath, response);
+      const problem = await parseProblem(method, kvPath, response);
       expect(problem).toMatchObject({ status: 504, code: 'outcome-unknown', applied: 'unknown' });
       expect(problem).toMatchObject({ retryable: false });
       expect(problem.detail).toMatch(/may or may not .* the stream broke/);
@@ -51,7 +51,7 @@ describe('a write whose outcome is unknown', () => {
 
 describe('a request', () => {
   it('that fails is logged with the request ID that the client receives', async () => {
-    api.store.refusal = 'noQuorum';
+    api.store.rejection = 'noQuorum';
     const response = await api.fetch('/v1/kv/a', { method: 'PUT', body: 'x' });
     const requestId = response.headers.get('X-Request-Id') ?? '';
     expect(requestId).toMatch(/^[0-9a-f]{32}$/);
@@ -80,8 +80,8 @@ describe('a read that cannot be served', () => {
     ['unavailable', 503],
     ['overloaded', 429],
   ])('because of %s returns %d', async (reason, status) => {
-    api.store.refusal = reason;
+    api.store.rejection = reason;
     const response = await api.fetch('/v1/kv/a');
-    expect(await problemIn('GET', kvPath, response)).toMatchObject({ status, retryable: true });
+    expect(await parseProblem('GET', kvPath, response)).toMatchObject({ status, retryable: true });
   });
 });

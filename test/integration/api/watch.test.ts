@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { Change } from '../../../node/cluster/watch/change.js';
 import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js';
-import { checkReply, problemIn } from './openapi-validator.js';
+import { validateResponse, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 
@@ -20,7 +20,7 @@ beforeEach(() => {
 
 type Watching = MemoryStore['watches'][number];
 
-async function begun(count = 1): Promise<Watching> {
+async function waitForWatch(count = 1): Promise<Watching> {
   while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
   const watching = api.store.watches[count - 1];
   if (watching === undefined) throw new Error('no watch is registered');
@@ -68,7 +68,7 @@ class Events {
 async function open(query: string, headers: Record<string, string> = {}): Promise<[Events, Watching]> {
   const already = api.store.watches.length;
   const response = api.fetch(`/v1/watch?${query}`, { headers });
-  const watching = await begun(already + 1);
+  const watching = await waitForWatch(already + 1);
   watching.sink.live();
   return [new Events(await response), watching];
 }
@@ -123,7 +123,7 @@ describe('a watch stream', () => {
     // After a history gap, the stream restarts automatically with the current state.
     watching.sink.gone();
     expect((await events.next()).event).toBe('reset');
-    (await begun(2)).sink.live();
+    (await waitForWatch(2)).sink.live();
     expect(await events.next()).toMatchObject({ event: 'put', data: { key: 'a' } });
     await events.close();
   });
@@ -143,14 +143,14 @@ describe('a watch stream', () => {
       source === 'since'
         ? api.fetch(`/v1/watch?key=a&initial=true&since=${cursor}`)
         : api.fetch('/v1/watch?key=a&initial=true', { headers: { [source]: cursor } }),
-      begun().then(({ sink }) => sink.gone()),
+      waitForWatch().then(({ sink }) => sink.gone()),
     ]);
     const events = new Events(response[0]);
     const { event, id = '' } = await events.next();
     expect(event).toBe('reset');
     // A client that is disconnected before `synced` is reset again.
     expect(parseCursor(id, api.store.ring().clusterId, 1)).toBe('elsewhere');
-    (await begun(2)).sink.live();
+    (await waitForWatch(2)).sink.live();
     expect(await events.next()).toMatchObject({ event: 'put', data: { key: 'a' } });
     await events.close();
   });
@@ -165,20 +165,22 @@ describe('a watch stream', () => {
   it('returns 410 if the history since the cursor was compacted', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     const response = api.fetch(`/v1/watch?key=a&since=${cursor}`);
-    (await begun()).sink.gone();
-    expect(await problemIn('GET', '/v1/watch', await response)).toMatchObject({ code: 'history-compacted' });
+    (await waitForWatch()).sink.gone();
+    expect(await parseProblem('GET', '/v1/watch', await response)).toMatchObject({
+      code: 'history-compacted',
+    });
   });
 
   it('applies backpressure for a slow client, and resumes when it reads', async () => {
     const connection = api.connect();
     connection.socket.pause();
     connection.send('GET /v1/watch?key=a&values=true HTTP/1.1\r\nHost: x\r\n\r\n');
-    const { sink } = await begun();
+    const { sink } = await waitForWatch();
     sink.live();
     const large = 'v'.repeat(1024 * 1024);
     let seq = 10;
     while (sink.changes([change('put', 'a', (seq += 1), large)])) expect(seq).toBeLessThan(60);
-    const watching = await begun();
+    const watching = await waitForWatch();
     expect(watching.resumed).toBe(0);
     connection.socket.resume();
     while (watching.resumed === 0) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -196,7 +198,7 @@ describe('a watch stream', () => {
     ['key=a&since=1.AAAA', 'cursor'],
     ['key=a&since=elsewhere', 'cursor'],
   ])('rejects ?%s', async (query, text) => {
-    const problem = await problemIn('GET', '/v1/watch', await api.fetch(`/v1/watch?${query}`));
+    const problem = await parseProblem('GET', '/v1/watch', await api.fetch(`/v1/watch?${query}`));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
     expect(problem.detail).toContain(text);
   });
@@ -204,42 +206,42 @@ describe('a watch stream', () => {
 
 describe('a long poll', () => {
   const json = async (response: Response) =>
-    JSON.parse(new TextDecoder().decode(await checkReply('GET', '/v1/watch', response))) as unknown;
+    JSON.parse(new TextDecoder().decode(await validateResponse('GET', '/v1/watch', response))) as unknown;
 
   it('returns the first changes, or none when the wait times out', async () => {
-    const asked = api.fetch('/v1/watch?prefix=a&values=true&wait=20');
-    const { sink } = await begun();
+    const requested = api.fetch('/v1/watch?prefix=a&values=true&wait=20');
+    const { sink } = await waitForWatch();
     sink.live();
     sink.changes([change('put', 'a', 8, 'x'), change('delete', 'ab', 9)]);
-    expect(await json(await asked)).toMatchObject({
+    expect(await json(await requested)).toMatchObject({
       changes: [
         { key: 'a', value: 'x', version: '3-8' },
         { key: 'ab', deleted: true, version: '3-9' },
       ],
     });
     const again = api.fetch('/v1/watch?prefix=a&wait=1');
-    (await begun(2)).sink.live();
+    (await waitForWatch(2)).sink.live();
     expect(await json(await again)).toMatchObject({ changes: [] });
-    const atOnce = api.fetch('/v1/watch?prefix=a&wait=0');
-    (await begun(3)).sink.live();
-    expect(await json(await atOnce)).toMatchObject({ changes: [], cursor: expect.any(String) });
+    const concurrent = api.fetch('/v1/watch?prefix=a&wait=0');
+    (await waitForWatch(3)).sink.live();
+    expect(await json(await concurrent)).toMatchObject({ changes: [], cursor: expect.any(String) });
   });
 
   it('fails instead of reporting no changes when the primaries have not confirmed', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
-    api.store.refusal = 'noQuorum';
+    api.store.rejection = 'noQuorum';
     const { status } = await api.fetch(`/v1/watch?prefix=a&wait=1&since=${cursor}`);
-    api.store.refusal = null;
+    api.store.rejection = null;
     expect(status).toBe(503);
   });
 
   it('returns all changes since its cursor in one response', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
-    const asked = api.fetch(`/v1/watch?prefix=a&wait=20&since=${cursor}`);
-    const { sink } = await begun();
+    const requested = api.fetch(`/v1/watch?prefix=a&wait=20&since=${cursor}`);
+    const { sink } = await waitForWatch();
     sink.changes([change('put', 'a', 8)]);
     sink.changes([change('put', 'a', 9)]);
     sink.live();
-    expect(await json(await asked)).toMatchObject({ changes: [{ version: '3-8' }, { version: '3-9' }] });
+    expect(await json(await requested)).toMatchObject({ changes: [{ version: '3-8' }, { version: '3-9' }] });
   });
 });

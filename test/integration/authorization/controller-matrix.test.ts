@@ -15,7 +15,7 @@ import { parseTarget } from '../../../core/backup/target-spec.js';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 import { RunningApi } from '../api/running-api.js';
 import { methods, routesWithoutEntry } from './express-routes.js';
 import { admin, callers, SecuredApi, send, type HttpRequest } from './secured-api.js';
@@ -35,7 +35,7 @@ const startBackup = {
 
 const secured = new SecuredApi();
 const open = new RunningApi({}, { tls: new ClientTls('none', null, testKeys) });
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-matrix-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-matrix-'));
 const logLines: string[] = [];
 let workerUrls: string[] = [];
 let backupsStarted = 0;
@@ -53,7 +53,7 @@ const backups = {
 
 function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
   const source = {
-    ...{ status: () => ({ workers: [] }), ring: () => ringOf(7, 3, 'a'), safety: () => [] },
+    ...{ status: () => ({ workers: [] }), ring: () => buildRing(7, 3, 'a'), safety: () => [] },
     ...{ dataBrowser: () => 'http://localhost/ui/', pidOf: () => null, notReady: () => null },
   } as unknown as StatusSource;
   const { viewers } = new StatusPage({
@@ -77,7 +77,7 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const { server } of [local, kubernetes]) server.close().closeAllConnections();
   await Promise.all([secured.api.stop(), open.stop()]);
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 describe.each([
@@ -109,7 +109,9 @@ describe.each(['the configured target', 'a directory'])('a backup to %s', (desti
   async function attempt(workers: string[], token: string | null) {
     workerUrls = workers;
     const named =
-      destination === 'a directory' ? { folder, proof: (await createWriteAccessProof(folder)).text } : {};
+      destination === 'a directory'
+        ? { folder: directory, proof: (await createWriteAccessProof(directory)).text }
+        : {};
     const before = backupsStarted;
     const { status } = await send(local.port, { ...startBackup, body: JSON.stringify(named) }, token);
     return { status, started: backupsStarted - before };

@@ -1,6 +1,6 @@
 /** The row of a dependent key reveals its owner, so exporting it requires permission to read the owner. */
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
-import { admin, callers, leaksIn, SecuredApi } from './secured-api.js';
+import { admin, callers, findLeaks, SecuredApi } from './secured-api.js';
 
 const secured = new SecuredApi();
 beforeAll(async () => {
@@ -27,5 +27,5 @@ it('exports a dependent key with the expiry time of an owner outside the range',
 it('omits and counts a dependent key whose owner the client may not read', async () => {
   const text = await exportAs('read');
   expect(text).toContain('{"end":true,"rows":0,"omitted":1}');
-  expect(leaksIn(text, ['read'])).toEqual([]);
+  expect(findLeaks(text, ['read'])).toEqual([]);
 });

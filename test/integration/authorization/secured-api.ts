@@ -52,7 +52,7 @@ const seed = [
 ] as const;
 
 /** Returns the key names, values, content types and versions in a response that the caller may not read. */
-export function leaksIn(response: string, granted: readonly Permission[] | null): string[] {
+export function findLeaks(response: string, granted: readonly Permission[] | null): string[] {
   const canaries = [
     ...(granted?.includes('read') === true ? [] : [/canary-a|9182736\d\d|\b3-[123]\b/]),
     ...(granted?.includes('owner') === true ? [] : [/canary-b|\b3-4\b/]),

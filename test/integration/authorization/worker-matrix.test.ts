@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { createStatusApp, type StatusAppOptions } from '../../../node/rest/routes/status-routes.js';
 import { methods, pathOf, routesWithoutEntry } from './express-routes.js';
-import { admin, callers, leaksIn, SecuredApi, serialize, until, type Caller } from './secured-api.js';
+import { admin, callers, findLeaks, SecuredApi, serialize, until, type Caller } from './secured-api.js';
 import { entries, type Entry } from './worker-entries.js';
 
 jest.setTimeout(120_000);
@@ -132,7 +132,7 @@ async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Prom
   const rejection = rejectionOf(entry, caller);
   const isAudited = auditedWrites().some(({ subject }) => subject.startsWith(`${caller.name},`));
   // An error may repeat the version that the request asked for.
-  const leaks = leaksIn(
+  const leaks = findLeaks(
     text.replaceAll(/(?<=version=).*/.exec(entry.target)?.[0] ?? '', ''),
     caller.permissions,
   );
@@ -184,6 +184,6 @@ describe('every set of permissions', () => {
   it('is checked against canaries that appear in permitted responses', async () => {
     secured.reset();
     const { text } = await secured.send({ method: 'GET', target: '/v1/export' }, admin);
-    expect(leaksIn(text, [])).toEqual(['918273645', 'canary-b', 'canary-c']);
+    expect(findLeaks(text, [])).toEqual(['918273645', 'canary-b', 'canary-c']);
   });
 });

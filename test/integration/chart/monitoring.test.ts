@@ -48,13 +48,13 @@ function rulesIn({ groups }: RulesFile): Rule[] {
 
 /** Validates the rules with promtool, and throws if they are invalid. */
 function checkRules(rules: RulesFile): void {
-  const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-chart-rules-'));
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-chart-rules-'));
   try {
-    const file = path.join(folder, 'rules.yaml');
+    const file = path.join(directory, 'rules.yaml');
     writeFileSync(file, stringify(rules));
     execFileSync('promtool', ['check', 'rules', file], { stdio: 'pipe' });
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }
 
@@ -107,8 +107,8 @@ describe('the kubectl example', () => {
     const scrape = parse(read('manifests/monitoring/scrape.yaml')) as {
       scrape_configs: { relabel_configs: { target_label?: string; source_labels: string[] }[] }[];
     };
-    const made = scrape.scrape_configs[0]?.relabel_configs.map(({ target_label: label }) => label);
-    expect(made).toEqual(expect.arrayContaining(['namespace', 'cluster', 'component', 'instance']));
+    const created = scrape.scrape_configs[0]?.relabel_configs.map(({ target_label: label }) => label);
+    expect(created).toEqual(expect.arrayContaining(['namespace', 'cluster', 'component', 'instance']));
   });
 });
 
@@ -161,10 +161,10 @@ describeWith('helm')('the chart with all options enabled', () => {
       sourceLabels: ['__meta_kubernetes_service_name'],
       regex: 'kv',
     });
-    const made = Object.fromEntries(
+    const created = Object.fromEntries(
       endpoint?.relabelings.map(({ targetLabel, sourceLabels }) => [targetLabel, sourceLabels[0]]) ?? [],
     ) as object;
-    expect(made).toMatchObject({
+    expect(created).toMatchObject({
       cluster: '__meta_kubernetes_pod_label_app_kubernetes_io_instance',
       component: '__meta_kubernetes_pod_label_app_kubernetes_io_component',
       instance: '__meta_kubernetes_pod_name',

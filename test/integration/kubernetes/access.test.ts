@@ -45,7 +45,7 @@ function allow(cluster: ModelCluster, name: string, spec: object = {}): void {
 
 /** Returns the policy that all workers enforce. Fails if their policies differ. */
 function enforced(cluster: ModelCluster): CompiledPolicy & { version: number } {
-  const held = cluster.pods().map(({ metadata }) => cluster.heldAccess.get(metadata.name));
+  const held = cluster.pods().map(({ metadata }) => cluster.heldPolicies.get(metadata.name));
   expect(new Set(held.map((copy) => copy?.hash)).size).toBe(1);
   const [copy] = held;
   if (copy === undefined) throw new Error('no worker has received an access policy');
@@ -54,7 +54,7 @@ function enforced(cluster: ModelCluster): CompiledPolicy & { version: number } {
 
 const names = (cluster: ModelCluster) => enforced(cluster).grants.map(({ name }) => name);
 
-function told(cluster: ModelCluster, name: string) {
+function policyStatus(cluster: ModelCluster, name: string) {
   const { status } = cluster.api.find(collection, name) as unknown as {
     status?: { enforcedBy: string; conditions: { status: string; reason: string; message: string }[] };
   };
@@ -76,7 +76,7 @@ it('ignores KvorumAccess objects when authentication is disabled', async () => {
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
   expect(enforced(cluster)).toMatchObject({ mode: 'disabled', grants: [], issuers: [] });
-  expect(told(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'AuthDisabled' });
+  expect(policyStatus(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'AuthDisabled' });
 });
 
 it('sends grants and only the public signing keys to all workers, and reports it in the status', async () => {
@@ -89,8 +89,12 @@ it('sends grants and only the public signing keys to all workers, and reports it
   expect(enforced(cluster).issuers).toEqual([
     { issuer, audiences: ['kvorum'], isKubernetes: true, keys: [key] },
   ]);
-  expect(told(cluster, 'carts')).toMatchObject({ enforcedBy: '4/4', ready: 'True', reason: 'Enforced' });
-  expect(told(cluster, 'elsewhere')).toEqual({});
+  expect(policyStatus(cluster, 'carts')).toMatchObject({
+    enforcedBy: '4/4',
+    ready: 'True',
+    reason: 'Enforced',
+  });
+  expect(policyStatus(cluster, 'elsewhere')).toEqual({});
 });
 
 it('revokes a deleted grant on all workers and keeps the others', async () => {
@@ -103,7 +107,7 @@ it('revokes a deleted grant on all workers and keeps the others', async () => {
   await cluster.time.run(spreadMs);
   expect(names(cluster)).toEqual(['orders']);
   expect(enforced(cluster).version).toBe(before + 1);
-  expect(told(cluster, 'orders')).toMatchObject({ enforcedBy: '4/4', ready: 'True' });
+  expect(policyStatus(cluster, 'orders')).toMatchObject({ enforcedBy: '4/4', ready: 'True' });
 });
 
 it('rejects an invalid object, reports it in its status, and enforces the others', async () => {
@@ -112,8 +116,12 @@ it('rejects an invalid object, reports it in its status, and enforces the others
   allow(cluster, 'broken', { rules: [{ keys: ['a*b'], verbs: ['read'] }] });
   await cluster.time.run(spreadMs);
   expect(names(cluster)).toEqual(['carts']);
-  expect(told(cluster, 'broken')).toMatchObject({ enforcedBy: '', ready: 'False', reason: 'InvalidSpec' });
-  expect(told(cluster, 'broken').message).toContain('spec.rules[0].keys[0]: "a*b" has a *');
+  expect(policyStatus(cluster, 'broken')).toMatchObject({
+    enforcedBy: '',
+    ready: 'False',
+    reason: 'InvalidSpec',
+  });
+  expect(policyStatus(cluster, 'broken').message).toContain('spec.rules[0].keys[0]: "a*b" has a *');
 });
 
 it('names an ambiguous object in the policy, for workers to report, until it is removed', async () => {
@@ -121,8 +129,8 @@ it('names an ambiguous object in the policy, for workers to report, until it is 
   allow(cluster, 'teams', { rules: [{ keys: ['{namespace}-*'], verbs: ['read'] }] });
   allow(cluster, 'revoked', { subjects: [] });
   await cluster.time.run(spreadMs);
-  expect(told(cluster, 'teams')).toMatchObject({ ready: 'False', reason: 'InvalidSpec' });
-  expect(told(cluster, 'revoked')).toMatchObject({ ready: 'True', reason: 'Enforced' });
+  expect(policyStatus(cluster, 'teams')).toMatchObject({ ready: 'False', reason: 'InvalidSpec' });
+  expect(policyStatus(cluster, 'revoked')).toMatchObject({ ready: 'True', reason: 'Enforced' });
   expect(enforced(cluster)).toMatchObject({
     grants: [{ name: 'revoked', subjects: [] }],
     rejected: expect.stringContaining('KvorumAccess teams: rejected'),
@@ -169,7 +177,7 @@ it('keeps the policy version across an operator failover', async () => {
 it('supersedes the policy that workers kept from an earlier cluster on the same volumes', async () => {
   const cluster = await created();
   const old = { version: 500, hash: 'of before', body: new Uint8Array(0) };
-  for (const { metadata } of cluster.pods()) cluster.heldAccess.set(metadata.name, old);
+  for (const { metadata } of cluster.pods()) cluster.heldPolicies.set(metadata.name, old);
   cluster.operators[0]?.kill();
   cluster.startOperator();
   allow(cluster, 'carts');
@@ -246,6 +254,6 @@ it('an operator that becomes active does not publish revoked grants from a stale
   expect(names(cluster)).toEqual([]);
   canList = true;
   allow(cluster, 'orders');
-  await reached(cluster, () => told(cluster, 'orders').ready === 'True');
+  await reached(cluster, () => policyStatus(cluster, 'orders').ready === 'True');
   expect(names(cluster)).toEqual(['orders']);
 });

@@ -19,8 +19,8 @@ import { ListWatch } from '../../../operator/kubernetes/api/list-watch.js';
 import { collectionPath, objectPath } from '../../../operator/kubernetes/api/resource-paths.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import type { RingLoadOutcome, Revision, RingUpdateOutcome } from '../../../operator/ports.js';
-import { ringOf } from '../../support/ring-builder.js';
-import { clusterOf } from '../../support/cluster-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
+import { buildCluster } from '../../support/cluster-builder.js';
 import { targets, type Target } from './api-targets.js';
 
 // A generous timeout, so that a busy host does not fail the tests.
@@ -94,8 +94,8 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
   });
 
   it('rejects an update with a stale resource version', async () => {
-    const made = await send('POST', maps(), configMap('versions', { a: '1' }));
-    const resourceVersion = versionOf(made);
+    const created = await send('POST', maps(), configMap('versions', { a: '1' }));
+    const resourceVersion = versionOf(created);
     const next = await send(
       'PUT',
       mapPath('versions'),
@@ -114,7 +114,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
   });
 
   it('applies a merge patch conditionally, and removes fields set to null', async () => {
-    const made = await send(
+    const created = await send(
       'POST',
       maps(),
       configMap('patched', {}, { annotations: { turn: 'a', kept: 'b' } }),
@@ -126,12 +126,12 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
         { metadata: { resourceVersion, annotations: { turn } } },
         'application/merge-patch+json',
       );
-    const first = await patch(versionOf(made), 'c');
+    const first = await patch(versionOf(created), 'c');
     expect(first).toMatchObject({
       type: 'done',
       body: { metadata: { annotations: { turn: 'c', kept: 'b' } } },
     });
-    expect(await patch(versionOf(made), 'd')).toMatchObject({ type: 'refused', status: 409 });
+    expect(await patch(versionOf(created), 'd')).toMatchObject({ type: 'refused', status: 409 });
     const gone = await patch(versionOf(first), null);
     expect(gone.type === 'done' && (gone.body as ApiObject).metadata?.annotations).toEqual({ kept: 'b' });
   });
@@ -139,13 +139,13 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
   it('creates, updates and removes fields with server-side apply', async () => {
     const apply = (data: Record<string, string>, metadata: object = {}) =>
       send('PATCH', mapPath('applied'), configMap('applied', data, metadata), 'application/apply-patch+yaml');
-    const made = await apply({ a: '1', b: '1' });
-    expect(made).toMatchObject({ type: 'done', status: 201 });
+    const created = await apply({ a: '1', b: '1' });
+    expect(created).toMatchObject({ type: 'done', status: 201 });
     const same = await apply({ a: '1', b: '1' });
-    expect(versionOf(same)).toBe(versionOf(made));
+    expect(versionOf(same)).toBe(versionOf(created));
     const less = await apply({ a: '2' });
     expect(less.type === 'done' && (less.body as ConfigMap).data).toEqual({ a: '2' });
-    expect(await apply({ a: '3' }, { resourceVersion: versionOf(made) })).toMatchObject({
+    expect(await apply({ a: '3' }, { resourceVersion: versionOf(created) })).toMatchObject({
       type: 'refused',
       status: 409,
     });
@@ -153,19 +153,19 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
   });
 
   it('deletes an object only if the preconditions match', async () => {
-    const made = await send('POST', maps(), configMap('meant', {}));
+    const created = await send('POST', maps(), configMap('meant', {}));
     const remove = (preconditions: object) =>
       send('DELETE', mapPath('meant'), { apiVersion: 'v1', kind: 'DeleteOptions', preconditions });
     expect(await remove({ uid: 'another' })).toMatchObject({ type: 'refused', status: 409 });
     expect(await remove({ resourceVersion: '1' })).toMatchObject({ type: 'refused', status: 409 });
-    const uid = made.type === 'done' ? (made.body as ApiObject).metadata?.uid : '';
-    expect((await remove({ uid, resourceVersion: versionOf(made) })).type).toBe('done');
+    const uid = created.type === 'done' ? (created.body as ApiObject).metadata?.uid : '';
+    expect((await remove({ uid, resourceVersion: versionOf(created) })).type).toBe('done');
     expect(isNotFound(await send('GET', mapPath('meant')), 'meant')).toBe(true);
   });
 
   it('accepts the objects of a cluster, and rejects a changed volume claim template', async () => {
-    const cluster = clusterOf({}, target.namespace);
-    const facts = {
+    const cluster = buildCluster({}, target.namespace);
+    const input = {
       replicas: 0,
       volumeSize: '1Gi',
       volumeClass: '',
@@ -174,18 +174,18 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     for (const { resource, name, body } of [
       ...desiredServices(cluster),
       desiredPodDisruptionBudget(cluster, 1),
-      desiredStatefulSet(cluster, facts),
+      desiredStatefulSet(cluster, input),
     ].map(withoutOwner)) {
       const path = objectPath(resource, target.namespace, name);
       expect(await send('PATCH', path, body, 'application/apply-patch+yaml')).toMatchObject({ status: 201 });
       const again = await send('PATCH', path, body, 'application/apply-patch+yaml');
       expect(again).toMatchObject({ status: 200 });
     }
-    const set = (changed: object) => withoutOwner(desiredStatefulSet(cluster, { ...facts, ...changed }));
+    const set = (changed: object) => withoutOwner(desiredStatefulSet(cluster, { ...input, ...changed }));
     const { name, body } = set({ volumeSize: '2Gi' });
     const path = objectPath('statefulsets', target.namespace, name);
-    const refused = await send('PATCH', path, body, 'application/apply-patch+yaml');
-    expect(refused).toMatchObject({ type: 'refused', status: 422 });
+    const rejected = await send('PATCH', path, body, 'application/apply-patch+yaml');
+    expect(rejected).toMatchObject({ type: 'refused', status: 422 });
     const more = await send('PATCH', path, set({ replicas: 1 }).body, 'application/apply-patch+yaml');
     expect(more).toMatchObject({
       type: 'done',
@@ -224,15 +224,15 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
   it('returns 410 Gone for a watch from a compacted resource version', async () => {
     await send('POST', maps(), configMap('history', {}));
     const query = { resourceVersion: target.oldVersion(), allowWatchBookmarks: 'true' };
-    const told: string[] = [];
+    const reported: string[] = [];
     let status = 0;
     const end = target.transport.watch(maps(), query, {
-      event: ({ type, object }) => told.push(`${type} ${(object as { code?: number }).code ?? ''}`),
+      event: ({ type, object }) => reported.push(`${type} ${(object as { code?: number }).code ?? ''}`),
       ended: (code) => (status = code),
     });
-    await eventually(() => told.length > 0 || status > 0);
+    await eventually(() => reported.length > 0 || status > 0);
     end();
-    expect(told[0] === 'ERROR 410' || status === 410).toBe(true);
+    expect(reported[0] === 'ERROR 410' || status === 410).toBe(true);
   });
 
   it('persists the ring with compare-and-swap', async () => {
@@ -250,7 +250,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     const load = () => new Promise<RingLoadOutcome>((resolve) => store.load(resolve));
     const swap = (expected: Revision | null, version: number) =>
       new Promise<RingUpdateOutcome>((resolve) =>
-        store.swap(expected, ringOf(version, 1, 'a'), notes, resolve),
+        store.swap(expected, buildRing(version, 1, 'a'), notes, resolve),
       );
     expect(await load()).toEqual({ status: 'absent' });
     expect(await swap('12345', 1)).toEqual({ status: 'conflict' });
@@ -261,13 +261,13 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(second.status).toBe('swapped');
     expect(await swap(first.revision, 3)).toEqual({ status: 'conflict' });
     const [once, again] = [await load(), await load()];
-    expect(once).toMatchObject({ status: 'loaded', record: ringOf(2, 1, 'a'), notes });
+    expect(once).toMatchObject({ status: 'loaded', record: buildRing(2, 1, 'a'), notes });
     // An unchanged ring is returned as the same object, so that callers need not process it again.
     expect(again.status === 'loaded' && once.status === 'loaded' && again.record === once.record).toBe(true);
   });
 
   it('elects one Lease holder, and another as soon as the Lease is released', async () => {
-    const told: string[] = [];
+    const reported: string[] = [];
     const followers = new Set<string>();
     const elections = ['one', 'two'].map(
       (identity) =>
@@ -283,18 +283,18 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
           watchHolder: () => () => undefined,
           durationMs: 50_000,
           retryMs: 100,
-          acquired: () => told.push(identity),
-          lost: () => told.push(`${identity} lost`),
+          acquired: () => reported.push(identity),
+          lost: () => reported.push(`${identity} lost`),
           following: () => followers.add(identity),
         }),
     );
     for (const election of elections) election.start();
-    await eventually(() => told.length > 0 && followers.size > 0);
-    expect(told).toHaveLength(1);
+    await eventually(() => reported.length > 0 && followers.size > 0);
+    expect(reported).toHaveLength(1);
     await elections.find((election) => election.isActive)?.stop();
-    await eventually(() => told.length > 1);
+    await eventually(() => reported.length > 1);
     const lease = await send('GET', objectPath('leases', target.namespace, 'kv-operator'));
-    expect(lease.type === 'done' && (lease.body as Lease).spec?.holderIdentity).toBe(told[1]);
+    expect(lease.type === 'done' && (lease.body as Lease).spec?.holderIdentity).toBe(reported[1]);
     for (const election of elections) await election.stop();
   });
 });

@@ -21,15 +21,15 @@ const place: TargetSpec = { s3: { bucket: 'acme', prefix: '', region: '', endpoi
  */
 class BackupsAtHand {
   current: BackupProgress | null = null;
-  readonly wishes: BackupRequest[] = [];
+  readonly requests: BackupRequest[] = [];
   readonly surveys: (RetentionCounts | null)[] = [];
   expired: string[] = [];
   surveyFailure = '';
   private readonly known = new Map<string, BackupProgress>();
 
-  start(wish: BackupRequest): { id: string } {
-    this.wishes.push(wish);
-    const id = `2026-${this.wishes.length}`;
+  start(request: BackupRequest): { id: string } {
+    this.requests.push(request);
+    const id = `2026-${this.requests.length}`;
     const times = { begunAtMs: startOfTime, endedAtMs: 0, markMs: null };
     this.current = { id, phase: 'Running', reason: '', partitions: 8, archived: 3, bytes: 1e6, ...times };
     this.known.set(id, this.current);
@@ -64,7 +64,7 @@ let time: EventQueue;
 let api: FakeApiServer;
 let backups: BackupsAtHand;
 let target: TargetSpec | null;
-let told: string[];
+let events: string[];
 let measured: BackupStats;
 
 beforeEach(() => {
@@ -72,12 +72,12 @@ beforeEach(() => {
   api = new FakeApiServer(() => startOfTime + time.now());
   backups = new BackupsAtHand();
   target = place;
-  told = [];
+  events = [];
   measured = new BackupStats();
 });
 
-function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}): BackupReconciler {
-  const keeper = new BackupReconciler({
+function startReconciler(created: BackupsAtHand = backups, faults: TransportFaults = {}): BackupReconciler {
+  const reconciler = new BackupReconciler({
     transport: new MemoryTransport(api, time, faults),
     timers: {
       now: () => time.now(),
@@ -91,13 +91,13 @@ function startKeeper(made: BackupsAtHand = backups, faults: TransportFaults = {}
       },
     },
     ...{ namespace: 'default', cluster: 'kv', target: () => target, stats: measured },
-    backups: () => made as unknown as BackupRunner,
+    backups: () => created as unknown as BackupRunner,
     tests: null,
-    emit: (_type, reason, text) => told.push(`${reason}: ${text}`),
+    emit: (_type, reason, text) => events.push(`${reason}: ${text}`),
     warn: () => undefined,
   });
-  keeper.start();
-  return keeper;
+  reconciler.start();
+  return reconciler;
 }
 
 function create(
@@ -136,9 +136,9 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 describe('KvorumBackup', () => {
   it('starts a backup and reports its progress and result', async () => {
     create('KvorumBackup', 'one', { timeout: '2h', retainUntil: '2027-03-01T00:00:00Z' });
-    startKeeper();
+    startReconciler();
     await reached(() => statusOf('one')?.phase === 'Running');
-    expect(backups.wishes).toEqual([
+    expect(backups.requests).toEqual([
       { target: place, timeoutMs: 2 * hourMs, keepUntilMs: Date.parse('2027-03-01T00:00:00Z') },
     ]);
     expect(statusOf('one')).toMatchObject({ progress: '3/8', size: '1.0 MB' });
@@ -149,8 +149,8 @@ describe('KvorumBackup', () => {
       'Complete True',
       'Verified True',
     ]);
-    await reached(() => told.length > 1);
-    expect(told).toEqual([
+    await reached(() => events.length > 1);
+    expect(events).toEqual([
       'BackupStarted: Started backup one',
       'BackupCompleted: Completed backup one (1.0 MB)',
     ]);
@@ -159,23 +159,23 @@ describe('KvorumBackup', () => {
   it('waits for the previous backup, and starts even if that one fails', async () => {
     create('KvorumBackup', 'a', {});
     create('KvorumBackup', 'b', {});
-    startKeeper();
+    startReconciler();
     await reached(() => statusOf('a')?.phase === 'Running');
     await reached(() => false, 5_000).catch(() => undefined);
     expect(statusOf('b')?.phase).toBeUndefined();
     backups.end('Failed', 'AccessDenied');
     await reached(() => statusOf('b')?.phase === 'Running');
     expect(statusOf('a')).toMatchObject({ phase: 'Failed', message: 'AccessDenied' });
-    expect(told).toContain('BackupFailed: a: AccessDenied');
+    expect(events).toContain('BackupFailed: a: AccessDenied');
   });
 
   it('is marked as failed after an operator failover, and the next backup starts', async () => {
     create('KvorumBackup', 'a', {});
-    const first = startKeeper();
+    const first = startReconciler();
     await reached(() => statusOf('a')?.phase === 'Running');
     first.stop();
     create('KvorumBackup', 'b', {});
-    startKeeper(new BackupsAtHand());
+    startReconciler(new BackupsAtHand());
     await reached(() => statusOf('a')?.phase === 'Failed' && statusOf('b')?.phase === 'Running');
   });
 
@@ -185,17 +185,17 @@ describe('KvorumBackup', () => {
   ])('with the 0.2.0 phase %s is neither run again nor deleted, and ends as %s', async (phase, final) => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     createWithStatus('old', { phase, id: '2025-1' }, 'nightly');
-    startKeeper();
+    startReconciler();
     await time.run(60_000);
     expect(statusOf('old')?.phase).toBe(final);
-    expect(backups.wishes).toEqual([]);
+    expect(backups.requests).toEqual([]);
     // Retention is applied only if there is a successful backup.
     expect(backups.surveys).toMatchObject([phase === 'Good' ? { daily: 2 } : null]);
   });
 
   it('is no longer tracked in memory after it is deleted', async () => {
     create('KvorumBackup', 'one', {});
-    const tracked = Reflect.get(startKeeper(), 'notified') as Set<string>;
+    const tracked = Reflect.get(startReconciler(), 'notified') as Set<string>;
     await reached(() => statusOf('one')?.phase === 'Running');
     backups.end('Completed');
     await time.run(10_000);
@@ -208,16 +208,16 @@ describe('KvorumBackup', () => {
   it('is not run again when Velero restores the object without its status', async () => {
     create('KvorumBackup', 'old', {}, { 'velero.io/restore-name': 'after-the-fire' });
     create('KvorumBackup', 'today', {});
-    startKeeper();
+    startReconciler();
     await reached(() => statusOf('today')?.phase === 'Running');
     expect(statusOf('old')).toMatchObject({ phase: 'Failed', message: expect.stringContaining('Velero') });
-    expect(backups.wishes).toHaveLength(1);
+    expect(backups.requests).toHaveLength(1);
   });
 
   it('fails with an explanation when the cluster has no backup target', async () => {
     target = null;
     create('KvorumBackup', 'a', {});
-    startKeeper();
+    startReconciler();
     await reached(() => statusOf('a')?.phase === 'Failed');
     expect(statusOf('a')?.message).toContain('spec.backup.target');
   });
@@ -226,11 +226,11 @@ describe('KvorumBackup', () => {
 describe('KvorumBackupSchedule', () => {
   it('creates one backup when due, and deletes the objects of expired backups', async () => {
     create('KvorumBackupSchedule', 'hourly', { schedule: '17 * * * *', retention: { hourly: 2 } });
-    startKeeper();
+    startReconciler();
     await reached(() => names().length === 1, hourMs);
     expect(names()).toEqual(['hourly-202601010017']);
-    const [made] = api.all(`${group}/kvorumbackups`);
-    expect(made?.metadata.labels).toMatchObject({ 'velero.io/exclude-from-backup': 'true' });
+    const [created] = api.all(`${group}/kvorumbackups`);
+    expect(created?.metadata.labels).toMatchObject({ 'velero.io/exclude-from-backup': 'true' });
     await reached(() => statusOf('hourly-202601010017')?.phase === 'Running');
     backups.end('Completed');
     backups.expired = ['2026-1'];
@@ -249,7 +249,7 @@ describe('KvorumBackupSchedule', () => {
       retention: { monthly: 12 },
     });
     create('KvorumBackupSchedule', 'invalid', { schedule: 'never', retention: { weekly: 3 } });
-    startKeeper();
+    startReconciler();
     await reached(() => statusOf('hourly-202601010001')?.phase === 'Running', hourMs);
     backups.end('Completed');
     await time.run(60_000);
@@ -261,14 +261,14 @@ describe('KvorumBackupSchedule', () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     create('KvorumBackup', 'first', {});
     let canList = true;
-    const keeper = startKeeper(backups, { forbidden: ({ method }) => method === 'GET' && !canList });
+    const reconciler = startReconciler(backups, { forbidden: ({ method }) => method === 'GET' && !canList });
     await reached(() => statusOf('first')?.phase === 'Running');
     backups.end('Completed');
     await reached(() => backups.surveys.length === 2);
-    keeper.stop();
+    reconciler.stop();
     create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', retention: { monthly: 12 } });
     canList = false;
-    keeper.start();
+    reconciler.start();
     await time.run(10_000);
     canList = true;
     await reached(() => backups.surveys.length > 2);
@@ -281,7 +281,7 @@ describe('KvorumBackupSchedule', () => {
       await time.run(hourMs);
       createWithStatus(`hourly-${hour}`, { phase: 'Failed' }, 'hourly');
     }
-    startKeeper();
+    startReconciler();
     await time.run(10_000);
     expect(names().sort()).toEqual(['hourly-2', 'hourly-3', 'hourly-4', 'hourly-5', 'hourly-6', 'monthly-1']);
   });
@@ -289,10 +289,10 @@ describe('KvorumBackupSchedule', () => {
   it.each([
     ['backups fail', place],
     ['there is no target', null],
-  ])('deletes old failures without a success or an operator failover when %s', async (_case, configured) => {
+  ])('deletes old failures without a success or an operator failover when %s', async (_title, configured) => {
     target = configured;
     create('KvorumBackupSchedule', 'often', { schedule: '* * * * *' });
-    startKeeper();
+    startReconciler();
     for (let minute = 1; minute <= 7; minute += 1) {
       const name = `often-20260101000${minute}`;
       await reached(() => statusOf(name)?.phase !== undefined, 120_000);
@@ -306,7 +306,7 @@ describe('KvorumBackupSchedule', () => {
   it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';
-    startKeeper();
+    startReconciler();
     await reached(() => backups.surveys.length === 1);
     backups.surveyFailure = '';
     await time.run(600_000);
@@ -316,7 +316,7 @@ describe('KvorumBackupSchedule', () => {
   it('uses its time zone, and does not catch up on all missed runs', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', timeZone: 'Europe/Berlin' });
     await time.run(49.5 * hourMs);
-    startKeeper();
+    startReconciler();
     await reached(() => names().length === 1, hourMs);
     // In winter, 03:00 in Berlin is 02:00 UTC.
     expect(names()).toEqual(['nightly-202601030200']);

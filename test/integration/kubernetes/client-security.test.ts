@@ -38,17 +38,17 @@ function object(cluster: ModelCluster, collection: string, name: string): Stored
 const secretText = (cluster: ModelCluster, name: string, field: string) =>
   Buffer.from((object(cluster, 'api/v1/secrets', name) as Secret).data?.[field] ?? '', 'base64').toString();
 const certificate = (cluster: ModelCluster) => new X509Certificate(secretText(cluster, 'kv-tls', 'tls.crt'));
-const believed = (cluster: ModelCluster) =>
+const trustedIssuers = (cluster: ModelCluster) =>
   (object(cluster, 'api/v1/configmaps', 'kv-ca') as ConfigMap).data?.['ca.crt'] ?? '';
 const secured = (cluster: ModelCluster) => cluster.status.conditions?.find(({ type }) => type === 'Secured');
 
 /** Returns the TLS mode in the workers' access policy, or undefined while they differ. */
 function tlsOf(cluster: ModelCluster): string | undefined {
-  const told = cluster.pods().map(({ metadata }) => {
-    const body = cluster.heldAccess.get(metadata.name)?.body;
+  const reported = cluster.pods().map(({ metadata }) => {
+    const body = cluster.heldPolicies.get(metadata.name)?.body;
     return body === undefined ? undefined : parsePolicy(Buffer.from(body).toString()).rules.tls;
   });
-  return new Set(told).size === 1 ? told[0] : undefined;
+  return new Set(reported).size === 1 ? reported[0] : undefined;
 }
 
 /** Returns the StatefulSet's generation. A change of its pod template would restart all workers. */
@@ -67,11 +67,11 @@ describe('a new cluster', () => {
     await reached(cluster, () => tlsOf(cluster) === 'required');
     expect(ports(cluster)).toEqual([80, 443]);
     const known = certificate(cluster);
-    expect(known.verify(new X509Certificate(believed(cluster)).publicKey)).toBe(true);
+    expect(known.verify(new X509Certificate(trustedIssuers(cluster)).publicKey)).toBe(true);
     for (const host of ['kv', 'kv.default', 'kv.default.svc', 'kv-worker-0.kv-worker.default', 'localhost'])
       expect([host, known.checkHost(host) !== undefined]).toEqual([host, true]);
     expect(secured(cluster)).toMatchObject({ status: 'True', reason: 'AuthAndTLSEnforced' });
-    expect(secretText(cluster, 'kv-tls', 'ca.crt')).toBe(believed(cluster));
+    expect(secretText(cluster, 'kv-tls', 'ca.crt')).toBe(trustedIssuers(cluster));
   });
 
   it('still requires TLS after the operator restarts and the ring is lost', async () => {
@@ -108,12 +108,12 @@ it('an unsecured cluster reports its state, and can be secured step by step with
 describe('the serving certificate', () => {
   it('is reissued by the same CA when its Secret is corrupt', async () => {
     const cluster = await created();
-    const [before, ca] = [certificate(cluster), believed(cluster)];
+    const [before, ca] = [certificate(cluster), trustedIssuers(cluster)];
     cluster.api.update(object(cluster, 'api/v1/secrets', 'kv-tls'), (copy) => {
       delete (copy as Secret).data?.['tls.key'];
     });
     await reached(cluster, () => certificate(cluster).serialNumber !== before.serialNumber);
-    expect(believed(cluster)).toBe(ca);
+    expect(trustedIssuers(cluster)).toBe(ca);
   });
 
   it('is requested from cert-manager when an issuer is configured', async () => {

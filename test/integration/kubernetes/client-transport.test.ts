@@ -12,18 +12,18 @@ type Answer = (request: http.IncomingMessage, response: http.ServerResponse) => 
 
 let server: http.Server;
 let connections = 0;
-let answer: Answer = () => undefined;
+let reply: Answer = () => undefined;
 let transport: ClientTransport;
-let folder = '';
+let directory = '';
 let tokenFile = '';
 
 beforeEach(async () => {
   connections = 0;
-  server = http.createServer((request, response) => answer(request, response));
+  server = http.createServer((request, response) => reply(request, response));
   server.on('connection', () => (connections += 1));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-token-'));
-  tokenFile = path.join(folder, 'token');
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-token-'));
+  tokenFile = path.join(directory, 'token');
   writeFileSync(tokenFile, 'first');
   const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const config = new PooledKubeConfig();
@@ -39,11 +39,11 @@ afterEach(() => {
   jest.restoreAllMocks();
   server.closeAllConnections();
   server.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 /** Returns the scheduling APIs that the fake timers must leave untouched. */
-const atOnce = () => [
+const concurrent = () => [
   'nextTick' as const,
   'queueMicrotask' as const,
   'setImmediate' as const,
@@ -54,15 +54,15 @@ const get = (timeoutMs = 60_000) => transport.request({ method: 'GET', path: '/a
 
 describe('a request', () => {
   it('reuses connections', async () => {
-    answer = (_request, response) => response.end('{}');
+    reply = (_request, response) => response.end('{}');
     for (let count = 0; count < 5; count += 1) expect((await get()).type).toBe('done');
     expect(connections).toBeLessThan(5);
   });
 
   it('has an unknown outcome when the response is missing or truncated', async () => {
-    answer = () => undefined;
+    reply = () => undefined;
     expect(await get(50)).toMatchObject({ type: 'unanswered' });
-    answer = (_request, response) => {
+    reply = (_request, response) => {
       response.writeHead(200, { 'content-length': 100 });
       response.write('{"kind":', () => response.destroy());
     };
@@ -70,36 +70,36 @@ describe('a request', () => {
     server.closeAllConnections();
     await new Promise((resolve) => server.close(resolve));
     await get();
-    const refused = await get();
-    expect(refused.type === 'unanswered' && refused.reason).toContain('ECONNREFUSED');
+    const rejected = await get();
+    expect(rejected.type === 'unanswered' && rejected.reason).toContain('ECONNREFUSED');
   });
 
   it('returns the non-JSON error body of a proxy', async () => {
-    answer = (_request, response) => response.writeHead(502).end('<html>');
+    reply = (_request, response) => response.writeHead(502).end('<html>');
     expect(await get()).toEqual({ type: 'refused', status: 502, body: '<html>' });
   });
 
   it('reloads the token from its file', async () => {
     const seen: (string | undefined)[] = [];
-    answer = (request, response) => {
+    reply = (request, response) => {
       seen.push(request.headers.authorization);
       response.end('{}');
     };
     await get();
     writeFileSync(tokenFile, 'second');
-    jest.useFakeTimers({ now: Date.now() + 61_000, advanceTimers: true, doNotFake: atOnce() });
+    jest.useFakeTimers({ now: Date.now() + 61_000, advanceTimers: true, doNotFake: concurrent() });
     await get();
     expect(seen).toEqual(['Bearer first', 'Bearer second']);
   });
 });
 
-interface Told {
+interface WatchResult {
   events: string[];
   ended: Promise<[number, string]>;
   end: () => void;
 }
 
-function watch(): Told {
+function watch(): WatchResult {
   const events: string[] = [];
   let end: () => void = () => undefined;
   const ended = new Promise<[number, string]>((resolve) => {
@@ -119,18 +119,18 @@ const line = (name: string) => `${JSON.stringify({ type: 'ADDED', object: { meta
 
 describe('a watch', () => {
   it('delivers the complete events of a truncated stream', async () => {
-    answer = (_request, response) => {
+    reply = (_request, response) => {
       const bytes = Buffer.from(line('ä€😀') + line('b') + line('c').slice(0, -9));
       for (const byte of bytes) response.write(Buffer.from([byte]));
       response.end();
     };
-    const told = watch();
-    expect(await told.ended).toEqual([200, 'ended']);
-    expect(told.events).toEqual(['ADDED ä€😀', 'ADDED b']);
+    const result = watch();
+    expect(await result.ended).toEqual([200, 'ended']);
+    expect(result.events).toEqual(['ADDED ä€😀', 'ADDED b']);
   });
 
   it('reports the HTTP status of a rejection, and status 0 for a connection failure', async () => {
-    answer = (_request, response) => response.writeHead(410).end('{}');
+    reply = (_request, response) => response.writeHead(410).end('{}');
     expect((await watch().ended)[0]).toBe(410);
     server.closeAllConnections();
     await new Promise((resolve) => server.close(resolve));
@@ -139,18 +139,18 @@ describe('a watch', () => {
 
   it('closes after an idle timeout, as when the server has vanished', async () => {
     const isOpen = new Promise<void>((resolve) => {
-      answer = (_request, response) => response.write(line('a'), () => resolve());
+      reply = (_request, response) => response.write(line('a'), () => resolve());
     });
-    jest.useFakeTimers({ doNotFake: atOnce() });
-    const told = watch();
+    jest.useFakeTimers({ doNotFake: concurrent() });
+    const result = watch();
     await isOpen;
-    while (told.events.length === 0) await new Promise((resolve) => setImmediate(resolve));
+    while (result.events.length === 0) await new Promise((resolve) => setImmediate(resolve));
     jest.advanceTimersByTime(31_000);
-    expect((await told.ended)[0]).toBe(0);
+    expect((await result.ended)[0]).toBe(0);
   });
 
   it('does not swallow an exception from its handler', async () => {
-    answer = (_request, response) => response.write(line('a'));
+    reply = (_request, response) => response.write(line('a'));
     const later = queueMicrotask;
     const thrown = new Promise((resolve) => {
       jest.spyOn(globalThis, 'queueMicrotask').mockImplementation((run) =>
@@ -173,14 +173,14 @@ describe('a watch', () => {
 
   it('delivers no events after it is cancelled', async () => {
     const isClosed = new Promise<void>((resolve) => {
-      answer = (_request, response) => {
+      reply = (_request, response) => {
         response.on('close', resolve);
-        told.end();
+        result.end();
         response.write(line('a'));
       };
     });
-    const told = watch();
+    const result = watch();
     await isClosed;
-    expect(told.events).toEqual([]);
+    expect(result.events).toEqual([]);
   });
 });

@@ -53,35 +53,47 @@ function withDescription(description: string): object {
   return changed;
 }
 
-const refusals: { what: string; spec: object; says: RegExp }[] = [
+const rejections: { what: string; spec: object; message: RegExp }[] = [
   {
     what: 'both names of a field',
     spec: { readMode: 'lease', reads: 'confirmed' },
-    says: /deprecated name of readMode/,
+    message: /deprecated name of readMode/,
   },
   {
     what: 'fewer workers than replicas',
     spec: { workers: 3, replicationFactor: 5 },
-    says: /workers must be at least replicationFactor/,
+    message: /workers must be at least replicationFactor/,
   },
-  { what: 'fewer workers than three copies take', spec: { workers: 2 }, says: /cannot be lowered below 3/ },
-  { what: 'reads by something else', spec: { readMode: 'hearsay' }, says: /readMode/ },
-  { what: 'another number of partitions', spec: { partitions: 128 }, says: /partitions cannot be changed/ },
-  { what: 'partitions that are no power of two', spec: { partitions: 100 }, says: /must be a power of two/ },
+  {
+    what: 'fewer workers than three copies take',
+    spec: { workers: 2 },
+    message: /cannot be lowered below 3/,
+  },
+  { what: 'reads by something else', spec: { readMode: 'hearsay' }, message: /readMode/ },
+  {
+    what: 'another number of partitions',
+    spec: { partitions: 128 },
+    message: /partitions cannot be changed/,
+  },
+  {
+    what: 'partitions that are no power of two',
+    spec: { partitions: 100 },
+    message: /must be a power of two/,
+  },
   {
     what: 'a replication factor reduced from three to one',
     spec: { replicationFactor: 1 },
-    says: /cannot be lowered below 3/,
+    message: /cannot be lowered below 3/,
   },
   {
     what: 'another storage class',
     spec: { storage: { className: 'other' } },
-    says: /storage.className cannot be changed/,
+    message: /storage.className cannot be changed/,
   },
   {
     what: 'a heartbeat interval that is too short',
     spec: { heartbeat: { timeoutMs: 600 } },
-    says: /at least twice heartbeat.intervalMs/,
+    message: /at least twice heartbeat.intervalMs/,
   },
 ];
 
@@ -102,13 +114,13 @@ if (realCluster !== undefined) {
       };
       const end = Date.now() + 20_000;
       for (;;) {
-        const made = await transport.request({
+        const created = await transport.request({
           method: 'POST',
           path: collectionPath('kvorumclusters', namespace),
           body,
         });
-        if (made.type === 'done') break;
-        if (Date.now() > end) throw new Error(describeApiFailure(made));
+        if (created.type === 'done') break;
+        if (Date.now() > end) throw new Error(describeApiFailure(created));
         await new Promise((resolve) => setTimeout(resolve, 200));
       }
     }, 30_000);
@@ -137,10 +149,10 @@ if (realCluster !== undefined) {
       });
     });
 
-    it.each(refusals)('rejects $what with an explanation', async ({ spec, says }) => {
+    it.each(rejections)('rejects $what with an explanation', async ({ spec, message }) => {
       const reply = await patch(spec);
       expect(reply).toMatchObject({ type: 'refused', status: 422 });
-      expect(describeApiFailure(reply)).toMatch(says);
+      expect(describeApiFailure(reply)).toMatch(message);
     });
 
     it('can be overwritten by Helm without a field ownership conflict', async () => {

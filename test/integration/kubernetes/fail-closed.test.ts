@@ -6,7 +6,7 @@ import { testRestoreJob } from '../../../operator/kubernetes/backups/test-restor
 import { desiredPvcServerObjects } from '../../../operator/kubernetes/objects/backup-pvc-servers.js';
 import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
 import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { clusterOf } from '../../support/cluster-builder.js';
+import { buildCluster } from '../../support/cluster-builder.js';
 import { failure } from '../../support/fake-api/fake-objects.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import type { ModelCluster } from './model-cluster.js';
@@ -223,7 +223,7 @@ describe('an invalid value is reported and never replaced by a weaker default', 
     ['backup.logArchive.retention', { backup: { logArchive: { retention: '999999999999999d' } } }, {}],
     ['restore.targetTime', { restore: { source: backup.target, targetTime: 'yesterday' } }, {}],
   ])('in %s', (field, spec, parsed) => {
-    expect(clusterOf(spec)).toMatchObject({
+    expect(buildCluster(spec)).toMatchObject({
       spec: parsed,
       problems: [expect.stringContaining(`${field}: `)],
     });
@@ -238,7 +238,7 @@ describe('an invalid value is reported and never replaced by a weaker default', 
 });
 
 it('auxiliary pods require the cluster key even if clients are not authenticated', () => {
-  const cluster = clusterOf({ ...open, backup });
+  const cluster = buildCluster({ ...open, backup });
   const [, server] = desiredPvcServerObjects(cluster, {
     name: 'kv-backups',
     claimName: 'backups',

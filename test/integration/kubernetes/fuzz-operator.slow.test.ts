@@ -2,7 +2,7 @@
 import { expect, it, jest } from '@jest/globals';
 import { restartAnnotation } from '../../../operator/kubernetes/objects/observed-state.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
-import { exampleOf } from '../../support/custom-resource-examples.js';
+import { exampleResource } from '../../support/custom-resource-examples.js';
 import { hostileValues, jsonMutations } from '../../support/json-mutations.js';
 import type { ModelCluster } from './model-cluster.js';
 import { create, grantAccess, killOperators, kvorumApi } from './secured-model.js';
@@ -35,7 +35,7 @@ it.each(['spec', 'status'] as const)('survives any %s of its KvorumCluster', asy
   const cluster = await running();
   const object = stored(cluster, `${kvorumApi}/kvorumclusters`, 'kv');
   const replace = (value: unknown) => cluster.api.update(object, (copy) => (copy[part] = value));
-  for (const { text } of jsonMutations(exampleOf('kvorumclusters')[part], { depth })) {
+  for (const { text } of jsonMutations(exampleResource('kvorumclusters')[part], { depth })) {
     replace(JSON.parse(text));
     await cluster.time.run(60);
   }
@@ -51,7 +51,7 @@ it.each([
 ] as const)('processes valid %s next to malformed ones', async (resource, parts) => {
   const cluster = await running();
   const collection = `${kvorumApi}/${resource}`;
-  const example = exampleOf(resource);
+  const example = exampleResource(resource);
   // Without a target, each backup and restore fails immediately, so that the next one is processed.
   cluster.patchSpec({ backup: null });
   const objects = parts.flatMap((part) =>

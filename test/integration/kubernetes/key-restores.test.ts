@@ -20,13 +20,13 @@ const group = 'apis/kvorum.dev/v1alpha1';
 
 let time: EventQueue;
 let api: FakeApiServer;
-let told: string[];
+let events: string[];
 let sent: { worker: string; order: KeyRestoreCommand }[];
 
 beforeEach(() => {
   time = new EventQueue();
   api = new FakeApiServer(() => startOfTime + time.now());
-  told = [];
+  events = [];
   sent = [];
 });
 
@@ -46,7 +46,7 @@ const timers = () => ({
 class Operator {
   readonly restores: KeyRestoreRunner;
   readonly transport = new MemoryTransport(api, time, {});
-  readonly keeper: RestoreReconciler;
+  readonly reconciler: RestoreReconciler;
   private isActive = true;
 
   constructor() {
@@ -56,17 +56,17 @@ class Operator {
     this.restores = new KeyRestoreRunner({
       clock: timers(),
       view: () => ({ workers: { all: () => workers } }) as unknown as ControllerView,
-      send: (worker, order) => sent.push({ worker, order }),
+      send: (worker, command) => sent.push({ worker, order: command }),
     });
-    this.keeper = new RestoreReconciler({
+    this.reconciler = new RestoreReconciler({
       transport: this.transport,
       timers: timers(),
       ...{ namespace: 'default', cluster: 'kv', restores: () => this.restores },
       source: () => ({ target: { folder: '/backups' }, sourceCluster: 'default/kv' }),
-      emit: (_type, reason, text) => told.push(`${reason}: ${text}`),
+      emit: (_type, reason, text) => events.push(`${reason}: ${text}`),
       warn: () => undefined,
     });
-    this.keeper.start();
+    this.reconciler.start();
     this.tick();
   }
 
@@ -78,7 +78,7 @@ class Operator {
 
   stop(): void {
     this.isActive = false;
-    this.keeper.stop();
+    this.reconciler.stop();
   }
 
   /** Delivers a report from the worker that received the latest command. */
@@ -97,7 +97,7 @@ function lastWork(): { worker: string; order: KeyRestoreTask } {
   return { worker: last.worker, order: last.order };
 }
 
-const asked = () => sent.filter(({ order }) => order.type === 'work').length;
+const commandCount = () => sent.filter(({ order }) => order.type === 'work').length;
 const statusOf = (name: string) =>
   api.find(`${group}/kvorumrestores`, name)?.status as RestoreStatus | undefined;
 
@@ -118,25 +118,25 @@ describe('KvorumRestore', () => {
     create('one', { onConflict: 'overwrite' });
     const first = new Operator();
     await time.run(1_000);
-    first.keeper.stop();
+    first.reconciler.stop();
     const second = new Operator();
-    await reached(() => asked() === 1);
+    await reached(() => commandCount() === 1);
     second.report({ state: 'done', done: 8 });
     await reached(() => statusOf('one')?.phase === 'Done');
     second.stop();
     first.transport.down = true;
-    first.keeper.start();
+    first.reconciler.start();
     await time.run(10_000);
     first.transport.down = false;
     await time.run(10_000);
-    expect(asked()).toBe(1);
+    expect(commandCount()).toBe(1);
   });
 
   it('is no longer tracked in memory after it is deleted', async () => {
     create('one', {});
     const operator = new Operator();
-    const tracked = Reflect.get(operator.keeper, 'written') as Set<string>;
-    await reached(() => asked() === 1);
+    const tracked = Reflect.get(operator.reconciler, 'written') as Set<string>;
+    await reached(() => commandCount() === 1);
     operator.report({ state: 'done', done: 8 });
     await time.run(10_000);
     expect(tracked.size).toBe(1);
@@ -148,7 +148,7 @@ describe('KvorumRestore', () => {
   it('has a worker restore the keys, and reports the result', async () => {
     create('one', { onConflict: 'overwrite', targetTime: '2026-01-01T00:00:00Z' });
     const operator = new Operator();
-    await reached(() => asked() === 1);
+    await reached(() => commandCount() === 1);
     const { order } = lastWork();
     expect(order).toMatchObject({ existing: 'replace', isDryRun: false, atMs: startOfTime, from: 0 });
     expect([order.wanted, Buffer.from(order.prefix).toString()]).toEqual([
@@ -167,21 +167,21 @@ describe('KvorumRestore', () => {
     await reached(() => statusOf('one')?.phase === 'Done');
     const text = '2 keys restored, such as "users/1"; 1 key unchanged';
     expect(statusOf('one')).toMatchObject({ message: text, created: 2, equal: 1, backup: '2026' });
-    await reached(() => told.length === 2);
+    await reached(() => events.length === 2);
     // Events omit key names, because their readers may not be authorized to see them.
-    expect(told[1]).toBe('KeysRestored: one: 2 keys restored; 1 key unchanged');
+    expect(events[1]).toBe('KeysRestored: one: 2 keys restored; 1 key unchanged');
     await time.run(10_000);
-    expect(asked()).toBe(1);
+    expect(commandCount()).toBe(1);
   });
 
   it('resumes from its progress on another worker and after an operator failover', async () => {
     create('one', {});
     const first = new Operator();
-    await reached(() => asked() === 1);
+    await reached(() => commandCount() === 1);
     first.report({ done: 3, counts: { ...emptyKeyRestoreCounts, created: 5 } });
     const { worker } = lastWork();
     first.restores.handleDisconnect(worker);
-    await reached(() => asked() === 2);
+    await reached(() => commandCount() === 2);
     expect(lastWork().worker).not.toBe(worker);
     // Uses the same point in time, even if newer backups exist by now.
     expect(lastWork().order).toMatchObject({ from: 3, atMs: instantMs });
@@ -189,7 +189,7 @@ describe('KvorumRestore', () => {
     await reached(() => statusOf('one')?.created === 6);
     first.stop();
     const second = new Operator();
-    await reached(() => asked() === 3);
+    await reached(() => commandCount() === 3);
     expect(lastWork().order).toMatchObject({ from: 5, atMs: instantMs });
     second.report({ state: 'done', done: 8, counts: { ...emptyKeyRestoreCounts, created: 1 } });
     await reached(() => statusOf('one')?.phase === 'Done');
@@ -199,14 +199,14 @@ describe('KvorumRestore', () => {
   it('reports why it is waiting, eventually fails, and then lets the next restore run', async () => {
     create('a', {});
     const operator = new Operator();
-    await reached(() => asked() === 1);
+    await reached(() => commandCount() === 1);
     create('b', { dryRun: true });
     operator.report({ state: 'waiting', reason: 'AccessDenied' });
     await reached(() => statusOf('a')?.message === 'AccessDenied');
     expect(statusOf('a')?.phase).toBe('Running');
     for (let more = 0; statusOf('a')?.phase === 'Running' && more < 200; more += 1) {
-      const before = asked();
-      await reached(() => asked() > before || statusOf('a')?.phase !== 'Running');
+      const before = commandCount();
+      await reached(() => commandCount() > before || statusOf('a')?.phase !== 'Running');
       if (statusOf('a')?.phase === 'Running') operator.report({ state: 'waiting', reason: 'AccessDenied' });
     }
     expect(statusOf('a')).toMatchObject({ phase: 'Failed', message: 'AccessDenied' });
@@ -222,14 +222,14 @@ describe('KvorumRestore', () => {
     await reached(() => statusOf('old')?.phase === 'Failed');
     expect(statusOf('old')?.message).toContain('Create a new object');
     create('new', {});
-    await reached(() => asked() === 1);
+    await reached(() => commandCount() === 1);
     expect(sent).toHaveLength(1);
   });
 
   it('is aborted when its object is deleted', async () => {
     create('one', {});
     const operator = new Operator();
-    await reached(() => asked() === 1);
+    await reached(() => commandCount() === 1);
     const path = `/${group}/namespaces/default/kvorumrestores/one`;
     api.handle({ method: 'DELETE', path, query: {} });
     await reached(() => sent.at(-1)?.order.type === 'end');

@@ -46,7 +46,7 @@ export class ModelCluster implements WorkerDependencies {
   readonly operators: OperatorProcess[] = [];
   readonly acknowledged = new Map<number, string[]>();
   /** The latest access policy that each worker received. */
-  readonly heldAccess = new Map<string, SerializedPolicy>();
+  readonly heldPolicies = new Map<string, SerializedPolicy>();
   readonly log: string[] = [];
   private readonly volumes = new Map<string, string>();
   private readonly open = new Set<string>();
@@ -131,9 +131,9 @@ export class ModelCluster implements WorkerDependencies {
   /** Writes to every available partition and records the acknowledged writes. */
   writeAll(): void {
     for (let partition = 0; partition < (this.ring()?.partitionCount ?? 0); partition += 1) {
-      const mark = `${partition}/${this.freshId()}`;
-      const taken = [...this.workers.values()].some((worker) => worker.write(partition, mark));
-      if (taken) this.acknowledged.set(partition, [...(this.acknowledged.get(partition) ?? []), mark]);
+      const writeId = `${partition}/${this.freshId()}`;
+      const taken = [...this.workers.values()].some((worker) => worker.write(partition, writeId));
+      if (taken) this.acknowledged.set(partition, [...(this.acknowledged.get(partition) ?? []), writeId]);
     }
   }
 
@@ -146,10 +146,10 @@ export class ModelCluster implements WorkerDependencies {
 
   /** Returns the acknowledged writes that the current primaries do not have. */
   lostWrites(): string[] {
-    return [...this.acknowledged].flatMap(([partition, marks]) => {
+    return [...this.acknowledged].flatMap(([partition, writeIds]) => {
       const holder = [...this.workers.values()].find((worker) => worker.serves(partition));
       const log = holder?.replicas.get(partition)?.log ?? [];
-      return marks.filter((mark) => !log.includes(mark));
+      return writeIds.filter((writeId) => !log.includes(writeId));
     });
   }
 
@@ -215,12 +215,12 @@ export class ModelCluster implements WorkerDependencies {
   private watchOperator(address: string, ended: () => void): () => void {
     const index = Number(address.split('-')[1]) - 1;
     let isOver = false;
-    const look = () => {
+    const poll = () => {
       if (isOver) return;
-      if (this.operators[index]?.alive === true) this.after(5, look);
+      if (this.operators[index]?.alive === true) this.after(5, poll);
       else ended();
     };
-    look();
+    poll();
     return () => (isOver = true);
   }
 
@@ -269,14 +269,14 @@ export class ModelCluster implements WorkerDependencies {
     this.after(delayMs, () => {
       const worker = this.workers.get(id);
       if (request.type !== 'access') worker?.receive(name, request);
-      else if (worker?.alive === true) this.takeAccess(worker, name, request);
+      else if (worker?.alive === true) this.applyPolicy(worker, name, request);
     });
   }
 
-  private takeAccess(worker: FakeWorker, name: string, copy: SerializedPolicy): void {
-    const known = this.heldAccess.get(worker.id);
+  private applyPolicy(worker: FakeWorker, name: string, copy: SerializedPolicy): void {
+    const known = this.heldPolicies.get(worker.id);
     const held = known !== undefined && known.version >= copy.version ? known : copy;
-    this.heldAccess.set(worker.id, held);
+    this.heldPolicies.set(worker.id, held);
     const { storeId, bootCount } = worker;
     const { version, hash } = held;
     this.fromWorker(worker, name, { type: 'access', storeId, bootCount, version, hash });
@@ -314,14 +314,14 @@ export class ModelCluster implements WorkerDependencies {
     if (worker === undefined) return done();
     worker.leaving = true;
     const { runId } = worker;
-    const giveUpAt = this.now + 8_000;
+    const deadline = this.now + 8_000;
     const wait = () => {
       if (worker.runId !== runId || !worker.alive) {
         done();
         return;
       }
       const leads = worker.ring?.partitions.some((_, partition) => worker.serves(partition)) === true;
-      if (leads && this.now < giveUpAt) {
+      if (leads && this.now < deadline) {
         this.after(100, wait);
         return;
       }

@@ -3,7 +3,7 @@
  * object and around later writes, restarts at other times, and misses watch events.
  */
 import { describe, expect, it } from '@jest/globals';
-import { failures, kills, onOldView, type Variant } from './fault-runner.js';
+import { runVariants, killVariants, withStaleCache, type Variant } from './fault-runner.js';
 import { scenarios } from './scenarios.js';
 
 const timeoutMs = 240_000;
@@ -18,7 +18,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when killed before its first write to each object',
     async () => {
-      expect(await failures(scenario, await kills(scenario, ['before'], 1, 1))).toEqual([]);
+      expect(await runVariants(scenario, await killVariants(scenario, ['before'], 1, 1))).toEqual([]);
     },
     timeoutMs,
   );
@@ -26,7 +26,9 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when restarted early or late with stale state',
     async () => {
-      expect(await failures(scenario, [onOldView(300, 1_000), onOldView(6_000, 60_000)])).toEqual([]);
+      expect(
+        await runVariants(scenario, [withStaleCache(300, 1_000), withStaleCache(6_000, 60_000)]),
+      ).toEqual([]);
     },
     timeoutMs,
   );
@@ -34,8 +36,8 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when killed before and after each later write to an object',
     async () => {
-      const variants = await kills(scenario, ['before', 'after'], 2, killsPerObjectMax);
-      expect(await failures(scenario, variants)).toEqual([]);
+      const variants = await killVariants(scenario, ['before', 'after'], 2, killsPerObjectMax);
+      expect(await runVariants(scenario, variants)).toEqual([]);
     },
     timeoutMs,
   );
@@ -43,11 +45,11 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when it misses a watch event',
     async () => {
-      const variants = events.map((wanted): [string, Variant] => [
-        `event ${wanted}`,
-        { faults: { hidden: (event) => event === wanted } },
+      const variants = events.map((desired): [string, Variant] => [
+        `event ${desired}`,
+        { faults: { hidden: (event) => event === desired } },
       ]);
-      expect(await failures(scenario, variants)).toEqual([]);
+      expect(await runVariants(scenario, variants)).toEqual([]);
     },
     timeoutMs,
   );

@@ -5,7 +5,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';
-import { failures, kills, onOldView, play, verdict } from './fault-runner.js';
+import { runVariants, killVariants, withStaleCache, runScenario, findProblems } from './fault-runner.js';
 import { scenarios } from './scenarios.js';
 
 const timeoutMs = 240_000;
@@ -14,8 +14,8 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges with a bounded number of writes',
     async () => {
-      const run = await play(scenario, {});
-      expect(verdict(run, scenario)).toEqual([]);
+      const run = await runScenario(scenario, {});
+      expect(findProblems(run, scenario)).toEqual([]);
       expect(run.writes.length).toBeLessThan(120);
       const ready = run.cluster.pods().filter((pod) => isPodReady(pod));
       expect(ready).toHaveLength(scenario.workers - (scenario.missing ?? 0));
@@ -26,9 +26,9 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when killed after its first write to each object',
     async () => {
-      const variants = await kills(scenario, ['after'], 1, 1);
+      const variants = await killVariants(scenario, ['after'], 1, 1);
       expect(variants.length).toBeGreaterThan(0);
-      expect(await failures(scenario, variants)).toEqual([]);
+      expect(await runVariants(scenario, variants)).toEqual([]);
     },
     timeoutMs,
   );
@@ -36,8 +36,12 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when restarted with stale state',
     async () => {
-      const variants = [onOldView(0, 60_000), onOldView(1_000, 60_000), onOldView(3_000, 2_000)];
-      expect(await failures(scenario, variants)).toEqual([]);
+      const variants = [
+        withStaleCache(0, 60_000),
+        withStaleCache(1_000, 60_000),
+        withStaleCache(3_000, 2_000),
+      ];
+      expect(await runVariants(scenario, variants)).toEqual([]);
     },
     timeoutMs,
   );
@@ -45,7 +49,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
     'converges when two operators are active',
     async () => {
-      expect(await failures(scenario, [['two at once', { second: true }]])).toEqual([]);
+      expect(await runVariants(scenario, [['two at once', { second: true }]])).toEqual([]);
     },
     timeoutMs,
   );

@@ -4,7 +4,7 @@ import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
 import { isPodReady, type VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster, type OperatorProcess } from './model-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
-import { unfinished } from './scenarios.js';
+import { findUnfinishedWork } from './scenarios.js';
 
 // A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
@@ -29,12 +29,12 @@ async function created(spec: object = {}): Promise<Created> {
 
 /** Runs the model until `holds` returns true. Returns the elapsed virtual time in milliseconds. */
 async function reached(cluster: ModelCluster, holds: () => boolean, withinMs = 120_000): Promise<number> {
-  const took = await cluster.time.runUntil(holds, withinMs);
-  if (took < 0)
+  const elapsed = await cluster.time.runUntil(holds, withinMs);
+  if (elapsed < 0)
     throw new Error(
       `${cluster.status.phase}: ${cluster.status.message}\n${cluster.log.slice(-20).join('\n')}`,
     );
-  return took;
+  return elapsed;
 }
 
 const images = (cluster: ModelCluster) => cluster.pods().map((pod) => pod.spec?.containers?.[0]?.image);
@@ -387,6 +387,6 @@ describe('the safety checker', () => {
   it('detects a scenario that has not converged', async () => {
     const { cluster } = await created();
     const scenario = { name: '', spec: {}, begin: () => undefined, workers: 5 };
-    expect(unfinished(cluster, scenario)).toBe('4 pods are ready');
+    expect(findUnfinishedWork(cluster, scenario)).toBe('4 pods are ready');
   });
 });

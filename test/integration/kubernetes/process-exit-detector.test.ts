@@ -57,11 +57,11 @@ afterEach(() => {
 describe('watchProcessExit', () => {
   it('reports an exit, but not a broken connection', async () => {
     const server = await listening();
-    let told = 0;
+    let reported = 0;
     const first = connected(server);
     const ended = new Promise<void>((resolve) => {
       const stop = watchProcessExit({ host, port: portOf(server) }, () => {
-        told += 1;
+        reported += 1;
         resolve();
       });
       ends.push(stop);
@@ -70,37 +70,37 @@ describe('watchProcessExit', () => {
     const second = connected(server);
     breakAll();
     await second;
-    expect(told).toBe(0);
+    expect(reported).toBe(0);
     server.close();
     breakAll();
     await ended;
-    expect(told).toBe(1);
+    expect(reported).toBe(1);
   });
 
   it('does not report a process that was never reachable, because a middlebox may be refusing', async () => {
     const server = await listening();
     const port = portOf(server);
     await new Promise((resolve) => server.close(resolve));
-    let told = 0;
-    ends.push(watchProcessExit({ host, port }, () => (told += 1)));
+    let reported = 0;
+    ends.push(watchProcessExit({ host, port }, () => (reported += 1)));
     // The watch keeps retrying, so it connects to a process that starts later.
     await disconnected();
     const later = await listening(port);
     await connected(later);
-    expect(told).toBe(0);
+    expect(reported).toBe(0);
   });
 
   it('stops when it is cancelled', async () => {
     const server = await listening();
-    let told = 0;
+    let reported = 0;
     const first = connected(server);
-    const stop = watchProcessExit({ host, port: portOf(server) }, () => (told += 1));
+    const stop = watchProcessExit({ host, port: portOf(server) }, () => (reported += 1));
     await first;
     stop();
     server.close();
     breakAll();
     await disconnected();
-    expect([told, dialed.length]).toEqual([0, 1]);
+    expect([reported, dialed.length]).toEqual([0, 1]);
   });
 
   it('does not reconnect in a tight loop when connections close immediately', async () => {

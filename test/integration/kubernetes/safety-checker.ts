@@ -21,34 +21,34 @@ export class SafetyChecker {
   private readonly ending = new Set<string>();
 
   constructor(private readonly cluster: ModelCluster) {
-    cluster.api.listen((change) => this.see(change));
+    cluster.api.listen((change) => this.observe(change));
   }
 
-  private see({ collection, type, object }: Change): void {
+  private observe({ collection, type, object }: Change): void {
     const { name, uid } = object.metadata;
     if (collection === 'api/v1/pods' && isTerminating(object) && !this.ending.has(uid)) {
       this.ending.add(uid);
-      if (type === 'MODIFIED' && !this.suspended) this.checkEnd(name);
+      if (type === 'MODIFIED' && !this.suspended) this.checkTermination(name);
     }
     if (collection === 'apis/apps/v1/statefulsets' && type === 'MODIFIED') this.checkReplicas(object);
     if (collection === 'api/v1/configmaps') this.checkRing(type === 'DELETED' ? null : this.cluster.ring());
   }
 
-  private checkEnd(pod: string): void {
+  private checkTermination(pod: string): void {
     const worker = this.cluster.workers.get(pod);
     if (worker?.alive !== true) return;
     this.ring?.partitions.forEach((record, partition) => {
       const level = record.voters.filter((voter) => this.isCaughtUp(voter, partition, record.epoch));
       if (record.epoch === 0 || !level.some(({ id }) => id === pod)) return;
-      const left = level.filter(({ id }) => id !== pod && !this.isEnding(id));
+      const left = level.filter(({ id }) => id !== pod && !this.isTerminating(id));
       if (left.length < 2)
-        this.tell(
+        this.report(
           `${pod} was terminated, which leaves ${left.length} in-sync voters in partition ${partition}`,
         );
     });
   }
 
-  private isEnding(id: string): boolean {
+  private isTerminating(id: string): boolean {
     return this.cluster.pods().some((pod) => pod.metadata.name === id && isTerminating(pod));
   }
 
@@ -56,7 +56,8 @@ export class SafetyChecker {
     const replicas = spec?.replicas ?? 0;
     for (const { voters, learners } of this.ring?.partitions ?? []) {
       for (const { id } of [...voters, ...learners]) {
-        if (Number(id.split('-').at(-1)) >= replicas) this.tell(`${id} is removed and still holds replicas`);
+        if (Number(id.split('-').at(-1)) >= replicas)
+          this.report(`${id} is removed and still holds replicas`);
       }
     }
   }
@@ -76,13 +77,13 @@ export class SafetyChecker {
       next.version <= before.version &&
       next.epochCounter < before.epochCounter
     ) {
-      this.tell('the ring went back');
+      this.report('the ring went back');
     }
     next?.partitions.forEach((record, partition) => {
       const former = before?.partitions[partition]?.epoch ?? 0;
       if (record.epoch === former) return;
-      if (record.epoch < former) this.tell(`the epoch of ${partition} fell`);
-      if (!hasIdentity(record.voters, record.primary)) this.tell(`the primary of ${partition} is no voter`);
+      if (record.epoch < former) this.report(`the epoch of ${partition} fell`);
+      if (!hasIdentity(record.voters, record.primary)) this.report(`the primary of ${partition} is no voter`);
       const level = record.voters.filter((voter) => {
         const worker = this.cluster.workers.get(voter.id);
         const replica = worker?.storeId === voter.storeId ? worker.replicas.get(partition) : undefined;
@@ -93,15 +94,15 @@ export class SafetyChecker {
         );
       });
       if (level.length < commitQuorum(record.voters.length))
-        this.tell(`partition ${partition}: no majority is in sync`);
+        this.report(`partition ${partition}: no majority is in sync`);
     });
   }
 
   private holdsAll(log: readonly string[], partition: number): boolean {
-    return (this.cluster.acknowledged.get(partition) ?? []).every((mark) => log.includes(mark));
+    return (this.cluster.acknowledged.get(partition) ?? []).every((writeId) => log.includes(writeId));
   }
 
-  private tell(violation: string): void {
+  private report(violation: string): void {
     this.violations.push(`${Math.round(this.cluster.now)} ms: ${violation}`);
   }
 }

@@ -80,7 +80,7 @@ export const scenarios: Scenario[] = [
 ];
 
 /** Returns how the cluster differs from the scenario's expected final state, or '' if it matches. */
-export function unfinished(cluster: ModelCluster, scenario: Scenario): string {
+export function findUnfinishedWork(cluster: ModelCluster, scenario: Scenario): string {
   const { workers, missing = 0, image = 'kvorum:1' } = scenario;
   const pods = cluster.pods().filter((pod) => !isTerminating(pod));
   const ready = pods.filter((pod) => isPodReady(pod));

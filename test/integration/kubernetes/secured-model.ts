@@ -48,7 +48,7 @@ export const workerLabels = {
 
 /** Returns the access policy that the first worker has, if any. */
 export function policyOf(cluster: ModelCluster): CompiledPolicy | undefined {
-  const body = cluster.heldAccess.get('kv-worker-0')?.body;
+  const body = cluster.heldPolicies.get('kv-worker-0')?.body;
   return body === undefined ? undefined : parsePolicy(Buffer.from(body).toString()).rules;
 }
 

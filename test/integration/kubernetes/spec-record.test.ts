@@ -1,7 +1,7 @@
 /** The recorded spec compensates for pruning only. It never overrides what the user specified. */
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { clusterOf } from '../../support/cluster-builder.js';
+import { buildCluster } from '../../support/cluster-builder.js';
 import type { ModelCluster } from './model-cluster.js';
 import { conditionOf, create, killOperators, kvorumApi } from './secured-model.js';
 import { newModel, policyOf, stored, until } from './secured-model.js';
@@ -99,7 +99,7 @@ it('an operator that may not read the record reports it and performs failover', 
 });
 
 it('accepts a long log retention in seconds, as the CRD does', () => {
-  expect(clusterOf({ backup: { ...backup, logArchive: { retention: '315360000s' } } })).toMatchObject({
+  expect(buildCluster({ backup: { ...backup, logArchive: { retention: '315360000s' } } })).toMatchObject({
     problems: [],
     spec: { backup: { log: { keepMs: 315_360_000_000 } } },
   });

@@ -20,13 +20,13 @@ const spec = {
 
 let time: EventQueue;
 let api: FakeApiServer;
-let told: string[];
+let events: string[];
 let measured: BackupStats;
 
 beforeEach(() => {
   time = new EventQueue();
   api = new FakeApiServer(() => startOfTime + time.now());
-  told = [];
+  events = [];
   measured = new BackupStats();
   create(`${group}/namespaces/default/kvorumbackupschedules`, 'nightly', {
     spec: { cluster: 'kv', schedule: '17 3 * * *', testRestore: { interval: '7d' } },
@@ -63,8 +63,8 @@ function started(): TestRestoreReconciler {
     transport: new MemoryTransport(api, time, {}),
     timers: { now: () => time.now(), wall: () => startOfTime + time.now(), after: () => () => undefined },
     ...{ namespace: 'default', cluster: () => cluster, stats: measured },
-    emit: (_type, reason, text) => told.push(`${reason}: ${text}`),
-    warn: (message, fields) => told.push(`${message} ${JSON.stringify(fields)}`),
+    emit: (_type, reason, text) => events.push(`${reason}: ${text}`),
+    warn: (message, fields) => events.push(`${message} ${JSON.stringify(fields)}`),
   });
 }
 
@@ -74,10 +74,10 @@ function end(report: object | null): void {
   if (job === undefined) throw new Error('there is no Job');
   const pod = `${job.metadata.name}-x`;
   create('api/v1/namespaces/default/pods', pod, { metadata: { labels: { 'job-name': job.metadata.name } } });
-  const [made] = api.all('api/v1/pods');
+  const [created] = api.all('api/v1/pods');
   const message = report === null ? undefined : JSON.stringify(report);
-  if (made !== undefined)
-    api.update(made, (copy) => {
+  if (created !== undefined)
+    api.update(created, (copy) => {
       copy.status = { containerStatuses: [{ state: { terminated: { message } } }] };
     });
   api.update(job, (copy) => {
@@ -136,7 +136,7 @@ describe('a test restore', () => {
       'Complete True',
       'TestRestored True',
     ]);
-    expect(told.at(-1)).toBe('TestRestored: new: restored and verified 12 keys in 30 s');
+    expect(events.at(-1)).toBe('TestRestored: new: restored and verified 12 keys in 30 s');
     expect(api.all(jobs)).toEqual([]);
     await time.run(6 * dayMs);
     await keep(tests, 120_000);
@@ -160,7 +160,7 @@ describe('a test restore', () => {
       await time.run(dayMs);
     }
     expect(backupStatus('one').conditions).toMatchObject([{ type: 'TestRestored', status: 'False' }]);
-    const failures = told.filter((text) => text.startsWith('TestRestoreFailed'));
+    const failures = events.filter((text) => text.startsWith('TestRestoreFailed'));
     expect(failures).toEqual([
       'TestRestoreFailed: one: p003 is missing',
       expect.stringContaining('reported no result') as unknown,

@@ -9,7 +9,7 @@ const label = 'velero.io/exclude-from-backup';
 let cluster: ModelCluster;
 
 const volumes = () => cluster.api.all('api/v1/persistentvolumeclaims');
-const said = () => volumes().map(({ metadata }) => metadata.labels?.[label]);
+const labelValues = () => volumes().map(({ metadata }) => metadata.labels?.[label]);
 
 async function reached(holds: () => boolean): Promise<void> {
   if ((await cluster.time.runUntil(holds, 120_000)) < 0) throw new Error(cluster.log.slice(-20).join('\n'));
@@ -19,7 +19,9 @@ it('labels the ring and all volumes, including existing ones, and tolerates a mi
   cluster = new ModelCluster();
   cluster.createCluster({});
   const operator = cluster.startOperator();
-  await reached(() => cluster.condition('Ready') === 'True' && said().every((value) => value === 'true'));
+  await reached(
+    () => cluster.condition('Ready') === 'True' && labelValues().every((value) => value === 'true'),
+  );
   expect(cluster.api.find('api/v1/configmaps', 'kv-ring')?.metadata.labels?.[label]).toBe('true');
 
   // PVCs from a claim template without the label. The user has opted the first one in.
@@ -40,6 +42,6 @@ it('labels the ring and all volumes, including existing ones, and tolerates a mi
 
   powerless.kill();
   cluster.startOperator();
-  await reached(() => said().every((value) => value !== undefined));
-  expect(said()).toEqual(['false', 'true', 'true', 'true']);
+  await reached(() => labelValues().every((value) => value !== undefined));
+  expect(labelValues()).toEqual(['false', 'true', 'true', 'true']);
 });

@@ -5,43 +5,43 @@ import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { freePorts } from '../../system/process/free-ports.js';
-import { StartedLauncher, temporaryFolder, until } from './launcher-process.js';
+import { LauncherProcess, createTempDirectory, until } from './launcher-process.js';
 
 jest.setTimeout(240_000);
 
 const workers = ['worker-1', 'worker-2', 'worker-3'];
 const small = ['--workers', '3', '--partitions', '8'];
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
-let folder = '';
-const started: StartedLauncher[] = [];
+let directory = '';
+const started: LauncherProcess[] = [];
 
 beforeEach(() => {
-  folder = temporaryFolder();
+  directory = createTempDirectory();
 });
 afterEach(async () => {
   for (const launcher of started.splice(0)) await launcher.end();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
-async function start(name: string): Promise<StartedLauncher> {
-  const launcher = new StartedLauncher(await freePorts(30), path.join(folder, name), small);
+async function start(name: string): Promise<LauncherProcess> {
+  const launcher = new LauncherProcess(await freePorts(30), path.join(directory, name), small);
   started.push(launcher);
   return launcher;
 }
 
-async function stop(launcher: StartedLauncher): Promise<void> {
+async function stop(launcher: LauncherProcess): Promise<void> {
   launcher.signal('SIGINT');
   expect(await launcher.exited).toBe(0);
 }
 
-async function writeAll(launcher: StartedLauncher, value: string): Promise<void> {
+async function writeAll(launcher: LauncherProcess, value: string): Promise<void> {
   for (const key of keys) {
     const reply = await fetch(`${launcher.url(1)}/v1/kv/${key}`, { method: 'PUT', body: value });
     expect([200, 201]).toContain(reply.status);
   }
 }
 
-async function readAll(launcher: StartedLauncher): Promise<string[]> {
+async function readAll(launcher: LauncherProcess): Promise<string[]> {
   const reply = async (key: string) => (await fetch(`${launcher.url(2)}/v1/kv/${key}`)).text();
   return Promise.all(keys.map(reply));
 }
@@ -55,7 +55,7 @@ function rotate(data: string, by: 1 | -1): void {
   });
 }
 
-function putAside(data: string): string[] {
+function quarantinedFiles(data: string): string[] {
   return workers.flatMap((worker) =>
     readdirSync(path.join(data, worker)).filter((name) => name.includes('disowned')),
   );
@@ -63,7 +63,7 @@ function putAside(data: string): string[] {
 
 describe('a data directory', () => {
   it('is rejected by any other worker, and becomes an independent cluster when copied', async () => {
-    const data = path.join(folder, 'kv');
+    const data = path.join(directory, 'kv');
     const first = await start('kv');
     await first.untilFullyReplicated();
     await writeAll(first, 'precious');
@@ -72,18 +72,18 @@ describe('a data directory', () => {
     const mixedUp = await start('kv');
     for (const [at, worker] of workers.entries()) {
       const owner = workers.at((at + 1) % workers.length) ?? '';
-      const refusal = new RegExp(`${worker} .*refused to start: .*belongs to ${owner}, not to ${worker}`);
-      await until(refusal.source, () => refusal.test(mixedUp.output));
+      const rejection = new RegExp(`${worker} .*refused to start: .*belongs to ${owner}, not to ${worker}`);
+      await until(rejection.source, () => rejection.test(mixedUp.output));
     }
     await stop(mixedUp);
     rotate(data, -1);
     const original = await start('kv');
     await original.untilFullyReplicated();
     expect(await readAll(original)).toEqual(keys.map(() => 'precious'));
-    expect(putAside(data)).toEqual([]);
+    expect(quarantinedFiles(data)).toEqual([]);
 
     // The copy is made while the original cluster runs, and must not affect it.
-    cpSync(data, path.join(folder, 'copy'), { recursive: true });
+    cpSync(data, path.join(directory, 'copy'), { recursive: true });
     const copy = await start('copy');
     await copy.untilFullyReplicated();
     await writeAll(copy, 'copy');
@@ -93,6 +93,6 @@ describe('a data directory', () => {
     expect(await readAll(original)).toEqual(keys.map(() => 'original again'));
     await original.untilFullyReplicated();
     expect(await original.pids()).toEqual(pids);
-    expect(putAside(data)).toEqual([]);
+    expect(quarantinedFiles(data)).toEqual([]);
   });
 });

@@ -5,21 +5,21 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 
 const script = path.resolve(import.meta.dirname, '../../../../cli/local/image-entrypoint.sh');
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-entrypoint-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-entrypoint-'));
 
 beforeAll(() => {
   for (const name of ['kvorum', 'node']) {
-    const program = path.join(folder, name);
+    const program = path.join(directory, name);
     writeFileSync(program, `#!/bin/sh\necho "${name} $* [$KVORUM_HOST $KVORUM_DATA_DIR]"\n`);
     chmodSync(program, 0o755);
   }
 });
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-function printed(words: string[], environment: Record<string, string> = {}): string {
-  const env = { PATH: `${folder}:/usr/bin:/bin`, ...environment };
-  return spawnSync('sh', [script, ...words], { env, encoding: 'utf8' }).stdout.trim();
+function printed(args: string[], environment: Record<string, string> = {}): string {
+  const env = { PATH: `${directory}:/usr/bin:/bin`, ...environment };
+  return spawnSync('sh', [script, ...args], { env, encoding: 'utf8' }).stdout.trim();
 }
 
 it('the image starts a cluster that listens on all interfaces', () => {

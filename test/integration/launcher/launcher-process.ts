@@ -7,7 +7,7 @@ import path from 'node:path';
 const program = path.resolve(import.meta.dirname, '../../../cli/local/main.js');
 const host = '127.0.0.1';
 
-export interface StatusOfCluster {
+export interface ClusterStatus {
   ringVersion: number;
   workers: { id: string; url: string; pid: number | null; state: string }[];
   partitions: { total: number; fullyReplicated: number; withoutQuorum: number };
@@ -31,11 +31,11 @@ export function isRunning(pid: number): boolean {
   }
 }
 
-export function temporaryFolder(): string {
+export function createTempDirectory(): string {
   return mkdtempSync(path.join(tmpdir(), 'kvorum-launcher-'));
 }
 
-export class StartedLauncher {
+export class LauncherProcess {
   output = '';
   errors = '';
   readonly exited: Promise<number | null>;
@@ -48,11 +48,11 @@ export class StartedLauncher {
 
   constructor(
     readonly port: number,
-    readonly folder: string,
+    readonly directory: string,
     options: string[] = [],
     environment: Record<string, string> = {},
   ) {
-    const place = ['--port', String(port), '--peer-port', String(port + 20), '--data-dir', folder];
+    const place = ['--port', String(port), '--peer-port', String(port + 20), '--data-dir', directory];
     this.child = spawn(process.execPath, [program, ...place, ...options], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, ...environment },
@@ -71,17 +71,17 @@ export class StartedLauncher {
   }
 
   /** Returns the status from the controller (0) or a worker, or null if it does not respond. */
-  async status(worker = 0): Promise<StatusOfCluster | null> {
+  async status(worker = 0): Promise<ClusterStatus | null> {
     try {
       const response = await fetch(`${this.url(worker)}/v1/status`);
-      return (await response.json()) as StatusOfCluster;
+      return (await response.json()) as ClusterStatus;
     } catch {
       return null;
     }
   }
 
-  async untilFullyReplicated(): Promise<StatusOfCluster> {
-    const found: StatusOfCluster[] = [];
+  async untilFullyReplicated(): Promise<ClusterStatus> {
+    const found: ClusterStatus[] = [];
     await until('full replication', async () => {
       const status = await this.status();
       if (status !== null) found.push(status);

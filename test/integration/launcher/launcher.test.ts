@@ -8,36 +8,36 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { freePorts } from '../../system/process/free-ports.js';
-import { isRunning, StartedLauncher, temporaryFolder, until } from './launcher-process.js';
+import { isRunning, LauncherProcess, createTempDirectory, until } from './launcher-process.js';
 import { testKeyText } from '../../support/cluster-keys.js';
 
 jest.setTimeout(180_000);
 
-let folder = '';
-const started: StartedLauncher[] = [];
+let directory = '';
+const started: LauncherProcess[] = [];
 
 beforeEach(() => {
-  folder = temporaryFolder();
+  directory = createTempDirectory();
 });
 afterEach(async () => {
   for (const launcher of started.splice(0)) await launcher.end();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 const small = ['--workers', '3', '--partitions', '8'];
 
 async function start(options: string[] = small, environment: Record<string, string> = {}) {
-  const launcher = new StartedLauncher(await freePorts(30), folder, options, environment);
+  const launcher = new LauncherProcess(await freePorts(30), directory, options, environment);
   started.push(launcher);
   return launcher;
 }
 
-async function put(launcher: StartedLauncher, worker: number, key: string, value: string): Promise<void> {
+async function put(launcher: LauncherProcess, worker: number, key: string, value: string): Promise<void> {
   const response = await fetch(`${launcher.url(worker)}/v1/kv/${key}`, { method: 'PUT', body: value });
   expect([200, 201]).toContain(response.status);
 }
 
-async function get(launcher: StartedLauncher, worker: number, key: string): Promise<string> {
+async function get(launcher: LauncherProcess, worker: number, key: string): Promise<string> {
   const response = await fetch(`${launcher.url(worker)}/v1/kv/${key}`);
   expect(response.status).toBe(200);
   return response.text();
@@ -62,7 +62,7 @@ describe('the launcher', () => {
       'controller',
       ...['worker-1', 'worker-2', 'worker-3'].map(() => expect.stringMatching(/^worker-\d$/)),
     ]);
-    expect(readdirSync(folder)).toEqual(
+    expect(readdirSync(directory)).toEqual(
       expect.arrayContaining(['controller', 'worker-1', 'worker-3', 'logs']),
     );
 
@@ -119,13 +119,13 @@ describe('the launcher', () => {
   });
 
   it('reports which port is in use', async () => {
-    const launcher = new StartedLauncher(await freePorts(30), folder, small);
+    const launcher = new LauncherProcess(await freePorts(30), directory, small);
     started.push(launcher);
     launcher.signal('SIGKILL');
     await launcher.exited;
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(launcher.port + 22, '127.0.0.1', resolve));
-    const again = new StartedLauncher(launcher.port, folder, small);
+    const again = new LauncherProcess(launcher.port, directory, small);
     started.push(again);
     expect(await again.exited).toBe(2);
     expect(again.errors).toContain(
@@ -150,7 +150,7 @@ describe('every entry point', () => {
   ];
 
   it.each(programs.slice(1))('%s does not start without a cluster key', (program, options) => {
-    const given = [...options, '--data-dir', path.join(folder, 'data')];
+    const given = [...options, '--data-dir', path.join(directory, 'data')];
     const pod: Record<string, string> = program.startsWith('node')
       ? { KUBERNETES_SERVICE_HOST: '10.0.0.1' }
       : {};
@@ -159,17 +159,17 @@ describe('every entry point', () => {
   });
 
   it.each(programs)('%s reports a configuration error once, without a stack trace', (program, required) => {
-    const keyFile = path.join(folder, 'key');
+    const keyFile = path.join(directory, 'key');
     writeFileSync(keyFile, testKeyText);
     const options = required.length === 0 ? [] : [...required, '--cluster-key-file', keyFile];
-    const given = [...options, '--data-dir', path.join(folder, 'data')];
+    const given = [...options, '--data-dir', path.join(directory, 'data')];
     const nowhere = run(program, [...given, '--host', 'no.such.host.invalid']);
     expect(nowhere.status).toBe(2);
-    const said = nowhere.stdout + nowhere.stderr;
-    expect(said.match(/--host no\.such\.host\.invalid is no address of this machine/g)).toHaveLength(1);
-    expect(said).not.toContain('    at ');
-    writeFileSync(path.join(folder, 'file'), '');
-    const inTheWay = run(program, [...options, '--data-dir', path.join(folder, 'file')]);
+    const output = nowhere.stdout + nowhere.stderr;
+    expect(output.match(/--host no\.such\.host\.invalid is no address of this machine/g)).toHaveLength(1);
+    expect(output).not.toContain('    at ');
+    writeFileSync(path.join(directory, 'file'), '');
+    const inTheWay = run(program, [...options, '--data-dir', path.join(directory, 'file')]);
     expect(inTheWay.status).toBe(2);
     expect(inTheWay.stdout + inTheWay.stderr).toContain('file cannot be used: the path is not a directory');
   });
@@ -182,7 +182,7 @@ describe('every entry point', () => {
       const wrong = run(program, ['--heartbeat-interval', '2s'], { KVORUM_READ_LEASE_DURATION: 'long' });
       expect(wrong.status).toBe(2);
       expect(wrong.stderr).toContain(`KVORUM_READ_LEASE_DURATION must be a time`);
-      expect(run(program, ['--heartbeat-interval', '2s', '--data-dir', folder]).stderr).toContain(
+      expect(run(program, ['--heartbeat-interval', '2s', '--data-dir', directory]).stderr).toContain(
         'heartbeatTimeoutMs must be at least twice heartbeatIntervalMs',
       );
       expect(run(program, ['--nonsense']).stderr).toContain(`unknown option '--nonsense'`);

@@ -5,16 +5,16 @@ import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredEvent } from '../../../operator/events/event-log.js';
 import { EventFile } from '../../../operator/local/event-file.js';
 
-let folder: string;
+let directory: string;
 beforeEach(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-events-'));
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-events-'));
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 const event = (text: string): StoredEvent => ({ at: 7, severity: 'info', reason: 'R', text });
 
 it('persists the latest events for the next controller', async () => {
-  const file = path.join(folder, 'events');
+  const file = path.join(directory, 'events');
   const events = new EventFile(file);
   expect(events.read()).toEqual([]);
   events.write([event('first')]);
@@ -26,7 +26,7 @@ it('persists the latest events for the next controller', async () => {
 });
 
 it('treats a corrupt file as empty', () => {
-  const file = path.join(folder, 'events');
+  const file = path.join(directory, 'events');
   writeFileSync(file, '[{"at":');
   expect(new EventFile(file).read()).toEqual([]);
 });

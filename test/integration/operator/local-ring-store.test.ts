@@ -13,14 +13,14 @@ import { ProcessLock } from '../../../platform/process-lock.js';
 import type { RingLoadOutcome, RingUpdateOutcome } from '../../../operator/ports.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
-let folder = '';
+let directory = '';
 let file = '';
 
 beforeEach(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-ring-'));
-  file = path.join(folder, 'ring.json');
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-ring-'));
+  file = path.join(directory, 'ring.json');
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 const members = { a: { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', state: 'active' as const } };
 

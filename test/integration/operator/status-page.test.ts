@@ -224,8 +224,8 @@ describe('the event stream', () => {
     log.add('Normal', 'R', 'while disconnected');
     await until('the feed', () => feed.latestId !== first?.id);
     const back = await view('', { 'Last-Event-ID': first?.id ?? '' });
-    const asked = await view(`?after=${first?.id ?? ''}`);
-    for (const again of [back, asked]) {
+    const requested = await view(`?after=${first?.id ?? ''}`);
+    for (const again of [back, requested]) {
       // A delta that only advances the time may arrive first.
       const changes = await again.until((messages) =>
         JSON.stringify(messages).includes('while disconnected'),
@@ -233,18 +233,18 @@ describe('the event stream', () => {
       expect(changes.every(({ event }) => event === 'change')).toBe(true);
     }
     back.close();
-    asked.close();
+    requested.close();
     await until('their end', () => viewers.count === 1);
-    const stranger = await view('', { 'Last-Event-ID': 'another-7' });
-    const [state] = await stranger.until((messages) => messages.length > 0);
+    const outsider = await view('', { 'Last-Event-ID': 'another-7' });
+    const [state] = await outsider.until((messages) => messages.length > 0);
     expect(state).toMatchObject({ event: 'state', data: { head: { controller: 'controller-1' } } });
   });
 
   it('limits the number of viewers', async () => {
     for (let count = 0; count < viewersMax; count += 1) await view();
-    const refused = await fetch(`${url}/page/stream`);
-    expect(refused.status).toBe(503);
-    expect(refused.headers.get('retry-after')).toBe('1');
+    const rejected = await fetch(`${url}/page/stream`);
+    expect(rejected.status).toBe(503);
+    expect(rejected.headers.get('retry-after')).toBe('1');
     open.pop()?.close();
     await until('room', () => viewers.count < viewersMax);
     const viewer = await view();

@@ -108,10 +108,10 @@ describe('controller connections', () => {
    */
   async function slowWorker(id: string, answerMs: number) {
     const seen = { id, port: 0, taken: 0 };
-    const answer = Buffer.concat([preamble('stream'), framed(encode(helloCodec, helloOf({ id })))]);
+    const response = Buffer.concat([preamble('stream'), framed(encode(helloCodec, helloOf({ id })))]);
     const server = createServer((socket) => {
       seen.taken += 1;
-      const respond = (secured: Socket) => setTimeout(() => secured.write(answer), answerMs);
+      const respond = (secured: Socket) => setTimeout(() => secured.write(response), answerMs);
       accept(socket, testKeys, 5_000, respond, () => socket.destroy());
     });
     await new Promise<void>((resolve) => server.listen(0, host, resolve));

@@ -25,12 +25,12 @@ import {
   until,
 } from './peer-fixture.js';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-keys-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-keys-'));
 const [one, two] = ['11'.repeat(32), '22'.repeat(32)];
 let files = 0;
 
 function keys(...lines: string[]): KeyFile {
-  const file = path.join(folder, `${(files += 1)}.key`);
+  const file = path.join(directory, `${(files += 1)}.key`);
   writeFileSync(file, `${lines.join('\n')}\n`);
   return new KeyFile(file);
 }
@@ -51,16 +51,18 @@ async function meet(first: { keys: ClusterKeys }, second: { keys: ClusterKeys })
     const [opens, accepts] = [await startWorker('a', a), await startWorker('b', b)];
     join(opens, accepts);
     const isMet = () => opens.inbox.connected.length > 0 && accepts.inbox.connected.length > 0;
-    const refusals = [
+    const rejections = [
       'rejected_total{reason="no_cluster_key"}',
       'closed_total{reason="failed"}',
       'closed_total{reason="malformed"}',
     ];
-    const refused = async () => {
-      const counts = await Promise.all(refusals.map((series) => accepts.count(`peer_connections_${series}`)));
+    const rejected = async () => {
+      const counts = await Promise.all(
+        rejections.map((series) => accepts.count(`peer_connections_${series}`)),
+      );
       return counts.reduce((sum, count) => sum + count);
     };
-    await until('an outcome', async () => isMet() || (await refused()) > 2);
+    await until('an outcome', async () => isMet() || (await rejected()) > 2);
     met.push(isMet());
     closeAll();
   }
@@ -69,7 +71,7 @@ async function meet(first: { keys: ClusterKeys }, second: { keys: ClusterKeys })
 }
 
 afterEach(closeAll);
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 describe('a peer connection with a cluster key', () => {
   it('carries large values intact in both directions', async () => {
@@ -138,8 +140,8 @@ describe('a worker reveals nothing', () => {
 
 it('a key file is reloaded: valid changes take effect and invalid ones are reported', () => {
   jest.useFakeTimers();
-  const file = path.join(folder, 'changing.key');
-  const told: string[] = [];
+  const file = path.join(directory, 'changing.key');
+  const reported: string[] = [];
   const write = (text: string) => {
     writeFileSync(file, text);
     jest.advanceTimersByTime(20_000);
@@ -148,14 +150,14 @@ it('a key file is reloaded: valid changes take effect and invalid ones are repor
   const found = new KeyFile(file);
   const [before] = found.all;
   found.watch(
-    (identities) => told.push(`${identities.length} keys`),
-    (reason) => told.push(reason.replace(file, 'it')),
+    (identities) => reported.push(`${identities.length} keys`),
+    (reason) => reported.push(reason.replace(file, 'it')),
   );
   write(`${two}\n${one}\n`);
   expect(found.all[1]).toEqual(before);
   write('');
   expect(found.all[1]).toEqual(before);
-  expect(told).toEqual(['2 keys', 'it must contain one or two lines of 64 hexadecimal digits']);
+  expect(reported).toEqual(['2 keys', 'it must contain one or two lines of 64 hexadecimal digits']);
   jest.useRealTimers();
 });
 
@@ -163,9 +165,9 @@ it.each([
   ['empty', ''],
   ['three keys', `${one}\n${one}\n${two}\n`],
   ['something else', 'secret\n'],
-])('an invalid key file (%s) is rejected with a descriptive error', (_what, text) => {
-  const file = path.join(folder, 'bad.key');
+])('an invalid key file (%s) is rejected with a descriptive error', (_title, text) => {
+  const file = path.join(directory, 'bad.key');
   writeFileSync(file, text);
   expect(() => new KeyFile(file)).toThrow(ClusterKeyError);
-  expect(() => new KeyFile(path.join(folder, 'none'))).toThrow(/cannot be read/);
+  expect(() => new KeyFile(path.join(directory, 'none'))).toThrow(/cannot be read/);
 });

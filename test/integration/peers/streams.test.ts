@@ -192,11 +192,11 @@ describe('peer connections', () => {
 describe('handshakes', () => {
   async function refusedAs(worker: StartedWorker, hello: Hello, reason: string): Promise<void> {
     const socket = dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
-    let answered = 0;
-    socket.on('data', (chunk) => (answered += chunk.length));
+    let responded = 0;
+    socket.on('data', (chunk) => (responded += chunk.length));
     await new Promise((resolve) => socket.on('close', resolve));
     expect(await worker.count(`peer_connections_rejected_total{reason="${reason}"}`)).toBe(1);
-    expect(answered).toBeGreaterThan(8);
+    expect(responded).toBeGreaterThan(8);
   }
 
   it('reject an unexpected peer, count the reason, and send a response', async () => {
@@ -226,11 +226,11 @@ describe('handshakes', () => {
 
   it('discard the pending messages of a connection when its worker returns with another local store', async () => {
     const worker = await startWorker('m');
-    const heard: { store: string; told: string }[] = [];
+    const received: { store: string; claimed: string }[] = [];
     worker.inbox.peerMessages = (_peer, messages) => {
       const store = worker.inbox.connected.at(-1)?.storeId ?? '';
       for (const message of messages)
-        if (message.type === 'ringVersion') heard.push({ store, told: `store ${message.version}` });
+        if (message.type === 'ringVersion') received.push({ store, claimed: `store ${message.version}` });
     };
     for (let store = 1; store <= 10; store += 1) {
       const hello = helloOf({ storeId: `store ${store}`, runId: `run ${store}` });
@@ -244,9 +244,9 @@ describe('handshakes', () => {
         setImmediate(speak);
       };
       speak();
-      await until('its words', () => heard.at(-1)?.store === `store ${store}`);
+      await until('its words', () => received.at(-1)?.store === `store ${store}`);
     }
-    expect(heard.filter(({ store, told }) => store !== told)).toEqual([]);
+    expect(received.filter(({ store, claimed }) => store !== claimed)).toEqual([]);
     expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(9);
   });
 
@@ -282,8 +282,8 @@ describe('invalid peer input', () => {
       await new Promise((resolve) => socket.on('close', resolve));
     }
     const malformed = await b.count('peer_connections_closed_total{reason="malformed"}');
-    const refused = await b.count('peer_connections_rejected_total{reason="version_mismatch"}');
-    expect(malformed + refused).toBe(noises.length);
+    const rejected = await b.count('peer_connections_rejected_total{reason="version_mismatch"}');
+    expect(malformed + rejected).toBe(noises.length);
     expect(malformed).toBeGreaterThanOrEqual(5);
     expect(b.inbox.disconnected).not.toContain('a');
     a.peers.send('b', ringVersion(3));

@@ -11,13 +11,13 @@ import { listBackups } from '../../support/backup-listing.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { TailFile } from '../../../node/backup/log-tail-file.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
-import { ArchivedTable } from './backup-harness.js';
+import { BackupHarness } from './backup-harness.js';
 import { bytesOf, entry, textOf } from './entries.js';
 
-const opened: ArchivedTable[] = [];
+const opened: BackupHarness[] = [];
 
-function archivedTable(fileBytes?: number): ArchivedTable {
-  const source = new ArchivedTable(fileBytes);
+function createHarness(fileBytes?: number): BackupHarness {
+  const source = new BackupHarness(fileBytes);
   opened.push(source);
   return source;
 }
@@ -28,7 +28,7 @@ afterEach(() => {
 });
 
 /** Returns the version and value of every key after the first `throughSeq` entries. */
-function stateAt(source: ArchivedTable, partition: number, throughSeq: number): Record<string, string> {
+function stateAt(source: BackupHarness, partition: number, throughSeq: number): Record<string, string> {
   const state = new Map<string, string>();
   for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
     const { kind, key, value } = entryContent(entry);
@@ -38,8 +38,8 @@ function stateAt(source: ArchivedTable, partition: number, throughSeq: number): 
   return Object.fromEntries(state);
 }
 
-async function restoredState(source: ArchivedTable, partition: number): Promise<Record<string, string>> {
-  const reader = await BackupReader.open(source.target, source.backupFolder, source.folder);
+async function restoredState(source: BackupHarness, partition: number): Promise<Record<string, string>> {
+  const reader = await BackupReader.open(source.target, source.backupDirectory, source.directory);
   try {
     const restored = await reader.partition(partition);
     const state: Record<string, string> = {};
@@ -63,7 +63,7 @@ function numbers(seed: number): (below: number) => number {
   };
 }
 
-function writeSome(source: ArchivedTable, next: (below: number) => number): void {
+function writeSome(source: BackupHarness, next: (below: number) => number): void {
   for (let count = next(8); count > 0; count -= 1) {
     const partition = next(2);
     const kind = next(3) === 0 ? 'delete' : 'put';
@@ -75,7 +75,7 @@ function writeSome(source: ArchivedTable, next: (below: number) => number): void
 const turnsWithWrites = 800;
 
 /** Backs up both partitions during concurrent writes. Returns the positions of the consistent cut. */
-async function backUp(source: ArchivedTable, next: (below: number) => number): Promise<Map<number, number>> {
+async function backUp(source: BackupHarness, next: (below: number) => number): Promise<Map<number, number>> {
   const clients = { areDone: false };
   const writing = (async () => {
     // Writes stop eventually: on a busy host, the backup would never catch up with a continuous writer.
@@ -101,7 +101,7 @@ async function backUp(source: ArchivedTable, next: (below: number) => number): P
   await writing;
   const manifest = source.manifest(positions, finished?.files ?? []);
   const content = Buffer.from(JSON.stringify(manifest));
-  expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+  expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return positions;
 }
 
@@ -110,7 +110,7 @@ describe('backup files', () => {
     for (let seed = 1; seed <= 12; seed += 1) {
       const next = numbers(seed);
       // A small file size splits each partition into many files, each read at a different position.
-      const source = archivedTable(200 + next(2_000));
+      const source = createHarness(200 + next(2_000));
       for (let count = 0; count < 20; count += 1) writeSome(source, next);
       for (const partition of [0, 1]) source.write(partition, { key: 'first' });
       for (const partition of [0, 1]) source.apply(partition);
@@ -124,7 +124,7 @@ describe('backup files', () => {
   });
 
   it('preserve idempotency records, content types and the log time', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     // Simulates an upgraded cluster: each data format stores idempotency records differently.
     source.write(0, { key: 'a', idempotencyKey: 'one', contentType: 'text/html', logTime: 1_000 });
     source.apply(0, Infinity, 1);
@@ -133,7 +133,7 @@ describe('backup files', () => {
     source.write(0, { key: 'b', idempotencyKey: 'three', digest: 9, created: false, logTime: 2_000 });
     source.write(1, { key: 'c' });
     await backUp(source, () => 0);
-    const reader = await BackupReader.open(source.target, source.backupFolder, source.folder);
+    const reader = await BackupReader.open(source.target, source.backupDirectory, source.directory);
     const restored = await reader.partition(0);
     expect(restored.logTime).toBe(2_000);
     expect([...restored.rows()].map(({ contentType }) => contentType)).toEqual(['text/html', 'text/plain']);
@@ -147,7 +147,7 @@ describe('backup files', () => {
   });
 
   it('preserve every value byte for byte', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     const allBytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     const large = Uint8Array.from({ length: 1_500_000 }, (_, at) => (at * 7919) >> 5);
     const values = [allBytes, new Uint8Array(0), Uint8Array.of(0), Uint8Array.of(0xff, 0), large, allBytes];
@@ -155,7 +155,7 @@ describe('backup files', () => {
     source.apply(0);
     source.write(1, {});
     await backUp(source, () => 0);
-    const reader = await BackupReader.open(source.target, source.backupFolder, source.folder);
+    const reader = await BackupReader.open(source.target, source.backupDirectory, source.directory);
     const restored = await reader.partition(0);
     const found = [...restored.rows()].map(({ value }) => Buffer.from(value));
     expect(found.map((value, index) => value.equals(values[index] ?? allBytes))).toEqual(
@@ -166,7 +166,7 @@ describe('backup files', () => {
   });
 
   it('can be read with only gunzip and sqlite3', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     source.write(0, { key: 'users/42', value: 'Ada' });
     source.write(0, { key: '\0k hidden' });
     source.apply(0);
@@ -174,7 +174,9 @@ describe('backup files', () => {
     await backUp(source, () => 0);
     const { gunzipSync } = await import('node:zlib');
     const file = source.reports.flatMap((report) => (report.type === 'archived' ? report.files : []))[0];
-    const packed = readFileSync(path.join(source.target.description, source.backupFolder, file?.name ?? ''));
+    const packed = readFileSync(
+      path.join(source.target.description, source.backupDirectory, file?.name ?? ''),
+    );
     const database = new Database(gunzipSync(packed));
     expect(database.prepare('SELECT key, version, value FROM entries').all()).toEqual([
       { key: 'users/42', version: '5-1', value: 'Ada' },
@@ -199,7 +201,7 @@ it('does not block a WAL checkpoint of the table while uploading to the target',
       return Promise.reject(new TargetError('refused', 'enough was seen'));
     },
   } as Partial<BackupTarget> as BackupTarget;
-  const source = new ArchivedTable(1_000, [], target);
+  const source = new BackupHarness(1_000, [], target);
   opened.push(source);
   for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(100) });
   source.apply(0);
@@ -210,7 +212,7 @@ it('does not block a WAL checkpoint of the table while uploading to the target',
 
 describe('backup failure handling', () => {
   it('finishes without a consistent cut while clients keep writing', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     source.write(0, {});
     source.apply(0);
     source.run.handleCommand({
@@ -236,7 +238,7 @@ describe('backup failure handling', () => {
   });
 
   it('reports a partition for rereading when its log was compacted past the archived position', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     source.write(0, {});
     source.apply(0);
     source.run.handleCommand({
@@ -254,7 +256,7 @@ describe('backup failure handling', () => {
   });
 
   it('rejects a table that is behind the replica because it was cleared', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     for (let count = 0; count < 3; count += 1) source.write(0, {});
     source.apply(0, 1);
     const inspect = source.inspect.bind(source);
@@ -272,14 +274,14 @@ describe('backup failure handling', () => {
   });
 
   it('detects a truncated or modified file', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(count) });
     source.apply(0);
     source.write(1, {});
     await backUp(source, () => 0);
-    const folder = path.join(source.target.description, source.backupFolder);
-    const name = readdirSync(folder).find((file) => file.startsWith('p000')) ?? '';
-    const file = path.join(folder, name);
+    const directory = path.join(source.target.description, source.backupDirectory);
+    const name = readdirSync(directory).find((file) => file.startsWith('p000')) ?? '';
+    const file = path.join(directory, name);
     const whole = readFileSync(file);
     truncateSync(file, whole.length - 9);
     await expect(restoredState(source, 0)).rejects.toThrow('truncated or corrupt');
@@ -292,25 +294,25 @@ describe('backup failure handling', () => {
   });
 
   it('rejects a manifest that lists a file with a different length', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     source.write(0, {});
     source.write(1, {});
     const positions = await backUp(source, () => 0);
     const [finished] = await source.report('finished');
     const manifest = source.manifest(positions, finished?.files ?? []);
     const longer = { ...manifest, files: manifest.files.map((file) => ({ ...file, bytes: file.bytes + 1 })) };
-    await source.target.delete(`${source.backupFolder}/${manifestFileName}`);
-    const refusal = await publishManifest(
+    await source.target.delete(`${source.backupDirectory}/${manifestFileName}`);
+    const rejection = await publishManifest(
       source.target,
-      source.backupFolder,
+      source.backupDirectory,
       Buffer.from(JSON.stringify(longer)),
     );
-    expect(refusal).toContain('is missing from');
+    expect(rejection).toContain('is missing from');
     expect(await listBackups(source.target)).toEqual([]);
   });
 
   it('detects on read that entries are missing between the rows and the consistent cut', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     source.write(1, {});
     for (let count = 0; count < 3; count += 1) source.write(0, { key: 'same' });
     source.apply(0, 1);
@@ -319,7 +321,7 @@ describe('backup failure handling', () => {
     const positions = new Map([[0, 3]]);
     const withoutTail = source.manifest(positions, []);
     expect(finished?.files).toHaveLength(1);
-    await publishManifest(source.target, source.backupFolder, Buffer.from(JSON.stringify(withoutTail)));
+    await publishManifest(source.target, source.backupDirectory, Buffer.from(JSON.stringify(withoutTail)));
     await expect(restoredState(source, 0)).rejects.toThrow('Entries 2 to 3 of partition 0 are missing');
   });
 
@@ -327,7 +329,7 @@ describe('backup failure handling', () => {
     const { BackupWriter } = await import('../../../node/backup/snapshot/backup-writer.js');
     const { packGroups } = await import('../../../node/storage/entry-batch.js');
     const { entries } = await import('./entries.js');
-    const source = archivedTable();
+    const source = createHarness();
     source.write(0, {});
     source.apply(0);
     const sent: unknown[] = [];
@@ -354,7 +356,7 @@ describe('backup failure handling', () => {
   });
 
   it('reports a corrupt row and abandons the partition on this worker', async () => {
-    const source = archivedTable();
+    const source = createHarness();
     source.write(0, { key: 'a' });
     source.apply(0);
     source.table.database.prepare('UPDATE rows SET value = ?').run(bytesOf('other'));

@@ -18,16 +18,16 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { entry, type EntryParts } from './entries.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { entry, type EntryFields } from './entries.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 const place = { run: 'r', target: '', directory: 'c/life', id: '2026-12-18T03-17-02Z' };
 const epoch = 5;
 
-export class ArchivedTable implements BackupReplicas {
-  readonly folder = newFolder('memory');
+export class BackupHarness implements BackupReplicas {
+  readonly directory = createTempDirectory('memory');
   readonly target: BackupTarget;
-  readonly tablePath = path.join(this.folder, 'table.db');
+  readonly tablePath = path.join(this.directory, 'table.db');
   readonly table = new TableFile(this.tablePath, { newStoreId: 'a1', limits: defaultLimits });
   /** All committed entries, by partition. */
   readonly logs = new Map<number, Entry[]>();
@@ -42,7 +42,7 @@ export class ArchivedTable implements BackupReplicas {
    * @param bucket - The backup target. Defaults to a temporary directory.
    */
   constructor(fileBytes?: number, recipients: readonly string[] = [], bucket?: BackupTarget) {
-    const target = bucket ?? new DirectoryTarget(path.join(this.folder, 'backups'));
+    const target = bucket ?? new DirectoryTarget(path.join(this.directory, 'backups'));
     this.target = new EncryptedTarget(target, loadBackupKeys(recipients, {}));
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: BackupWriter = new BackupWriter({
@@ -59,7 +59,7 @@ export class ArchivedTable implements BackupReplicas {
     this.run = new BackupSession('r', this, child, (report) => this.reports.push(report));
   }
 
-  write(partition: number, parts: EntryParts): void {
+  write(partition: number, parts: EntryFields): void {
     const log = this.logs.get(partition) ?? [];
     log.push(entry(epoch, log.length + 1, parts));
     this.logs.set(partition, log);
@@ -120,13 +120,13 @@ export class ArchivedTable implements BackupReplicas {
     };
   }
 
-  get backupFolder(): string {
+  get backupDirectory(): string {
     return `${place.directory}/backups/${place.id}`;
   }
 
   close(): void {
     this.run.end();
     this.table.close();
-    removeFolder(this.folder);
+    removeTempDirectory(this.directory);
   }
 }

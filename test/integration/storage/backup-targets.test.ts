@@ -16,11 +16,11 @@ import { listenOn } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
 import { S3Server } from '../../support/s3-server.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 import { targetCases } from './target-cases.js';
 
 const given = { ...process.env };
-let folder = '';
+let directory = '';
 let server: S3Server;
 const volumes: Server[] = [];
 
@@ -33,60 +33,60 @@ afterAll(() => {
   process.env = given;
 });
 beforeEach(() => {
-  folder = newFolder();
+  directory = createTempDirectory();
 });
 afterEach(() => {
   server.objects.clear();
   for (const volume of volumes.splice(0)) volume.close();
-  removeFolder(folder);
+  removeTempDirectory(directory);
 });
 
 const keys = new ClusterKeys();
 keys.replace(generateClusterKey(), 'this test');
 
 /** Returns a target on a volume that another pod serves. This process plays the role of that pod. */
-async function handedOut(): Promise<BackupTarget> {
-  const volume = createPvcServer(new DirectoryTarget(folder), keys);
+async function returned(): Promise<BackupTarget> {
+  const volume = createPvcServer(new DirectoryTarget(directory), keys);
   volumes.push(volume);
   const port = await listenOn(volume, '127.0.0.1', 0);
   return new PvcTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
 }
 
 const targets: Record<string, () => Promise<BackupTarget>> = {
-  folder: () => openTarget({ folder }),
-  volume: handedOut,
+  folder: () => openTarget({ folder: directory }),
+  volume: returned,
   S3: () => openTarget({ s3: { bucket: 'acme', prefix: 'kvorum', region: '', endpoint: server.endpoint } }),
 };
 
-describe.each(Object.entries(targets))('%s', (_name, open) => targetCases(open, () => folder));
+describe.each(Object.entries(targets))('%s', (_name, open) => targetCases(open, () => directory));
 
 describe('directory target', () => {
   it('restricts permissions to the owner and leaves no partial file', async () => {
-    const target = await openTarget({ folder: path.join(folder, 'new') });
+    const target = await openTarget({ folder: path.join(directory, 'new') });
     await target.put('a/b', Buffer.from('x'));
-    expect(statSync(path.join(folder, 'new/a/b')).mode & 0o777).toBe(0o600);
-    expect(statSync(path.join(folder, 'new')).mode & 0o777).toBe(0o700);
-    expect(readdirSync(path.join(folder, 'new/a'))).toEqual(['b']);
+    expect(statSync(path.join(directory, 'new/a/b')).mode & 0o777).toBe(0o600);
+    expect(statSync(path.join(directory, 'new')).mode & 0o777).toBe(0o700);
+    expect(readdirSync(path.join(directory, 'new/a'))).toEqual(['b']);
   });
 
   it('rejects names that escape the directory', async () => {
-    const target = await openTarget({ folder });
+    const target = await openTarget({ folder: directory });
     for (const name of ['../x', 'a/../../x', '/x', 'a//x', ''])
       await expect(target.put(name, Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 
   it('fails without retrying on an error that requires an administrator', async () => {
-    writeFileSync(path.join(folder, 'file'), '');
-    const target = await openTarget({ folder: path.join(folder, 'file') });
+    writeFileSync(path.join(directory, 'file'), '');
+    const target = await openTarget({ folder: path.join(directory, 'file') });
     await expect(putAndVerify(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 });
 
 describe('PVC target', () => {
   it('serves only clients that have the cluster key', async () => {
-    const target = await handedOut();
+    const target = await returned();
     await target.put('a', Buffer.from('content'));
-    expect(readdirSync(path.join(folder, 'in/it'))).toEqual(['a']);
+    expect(readdirSync(path.join(directory, 'in/it'))).toEqual(['a']);
     const { port } = volumes[0]?.address() as AddressInfo;
     await expect(fetch(`http://127.0.0.1:${port}/in/it/a`)).rejects.toThrow();
     const foreign = new ClusterKeys();
@@ -96,7 +96,7 @@ describe('PVC target', () => {
   });
 
   it('streams an upload to disk and deletes it when interrupted', async () => {
-    await handedOut();
+    await returned();
     const { port } = volumes[0]?.address() as AddressInfo;
     const sending = request({
       ...{ method: 'PUT', path: '/a', headers: { 'Content-Length': 2_000_000 } },
@@ -105,20 +105,20 @@ describe('PVC target', () => {
     sending.on('error', () => undefined);
     sending.write(Buffer.alloc(1_000_000));
     // A listed file may be deleted before it is examined.
-    const bytesOf = (name: string) => statSync(path.join(folder, name), { throwIfNoEntry: false })?.size;
+    const bytesOf = (name: string) => statSync(path.join(directory, name), { throwIfNoEntry: false })?.size;
     const bytesThere = () =>
-      readdirSync(folder)
+      readdirSync(directory)
         .map(bytesOf)
         .filter((bytes) => bytes !== undefined);
     while ((bytesThere()[0] ?? 0) < 1_000_000) await nextTurn();
-    expect(readdirSync(folder)).not.toContain('a');
+    expect(readdirSync(directory)).not.toContain('a');
     sending.destroy();
     while (bytesThere().length > 0) await nextTurn();
   });
 
   it('consumes an upload that it cannot store and reports the reason', async () => {
-    const target = await handedOut();
-    writeFileSync(path.join(folder, 'in'), 'a file where a folder has to be');
+    const target = await returned();
+    writeFileSync(path.join(directory, 'in'), 'a file where a folder has to be');
     const large = Buffer.alloc(8_000_000);
     await expect(target.put('a', large)).rejects.toMatchObject({
       kind: 'refused',
@@ -127,7 +127,7 @@ describe('PVC target', () => {
   });
 
   it('rejects names that escape the directory', async () => {
-    const target = await handedOut();
+    const target = await returned();
     await expect(target.put('../../x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 
@@ -171,14 +171,14 @@ describe('S3 target', () => {
 
   it('picks up rotated credentials and reuses the connection', async () => {
     const bucket = await S3Server.start();
-    process.env[credentialsVariable] = folder;
-    writeFileSync(path.join(folder, 'AWS_ACCESS_KEY_ID'), 'test-key\n');
+    process.env[credentialsVariable] = directory;
+    writeFileSync(path.join(directory, 'AWS_ACCESS_KEY_ID'), 'test-key\n');
     const place = { bucket: 'acme', prefix: '', region: '', endpoint: bucket.endpoint };
     const target = await openTarget({ s3: place });
     await target.put('a', Buffer.from('x'));
     bucket.accessKey = 'another';
     await expect(target.put('a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
-    writeFileSync(path.join(folder, 'AWS_ACCESS_KEY_ID'), 'another\n');
+    writeFileSync(path.join(directory, 'AWS_ACCESS_KEY_ID'), 'another\n');
     await expect(target.put('a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     await target.put('a', Buffer.from('x'));
     expect(await bucket.connections()).toBe(1);

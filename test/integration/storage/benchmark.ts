@@ -22,9 +22,9 @@ const value = 'v'.repeat(256);
 const { values: options } = parseArgs({
   options: { keys: { type: 'string', default: '0' }, folder: { type: 'string', default: tmpdir() } },
 });
-const folder = mkdtempSync(path.join(options.folder, 'kvorum-bench-'));
+const directory = mkdtempSync(path.join(options.folder, 'kvorum-bench-'));
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
@@ -41,7 +41,7 @@ async function measure(name: string, rows: number, run: () => unknown): Promise<
   const elapsedUs = (performance.now() - before) * 1_000;
   const { user, system } = process.cpuUsage(cpuBefore);
   const perRow = (us: number) => (us / rows).toFixed(1).padStart(8);
-  say(`${name.padEnd(44)}${perRow(elapsedUs)} µs/row ${perRow(user + system)} µs CPU/row`);
+  print(`${name.padEnd(44)}${perRow(elapsedUs)} µs/row ${perRow(user + system)} µs CPU/row`);
 }
 
 /** Builds batches of entries in advance, so that encoding is not measured. */
@@ -55,7 +55,7 @@ function batches(count: number, size: number, fromSeq: number): Entry[][] {
 }
 
 async function benchLogFile(): Promise<void> {
-  const log = new LogFile(path.join(folder, 'log-file.db'), { clusterId: 'c', newStoreId: 'a1' });
+  const log = new LogFile(path.join(directory, 'log-file.db'), { clusterId: 'c', newStoreId: 'a1' });
   log.commit([promise(1, 1), sync(1, 1)]);
   let seq = 1;
   for (const [size, count] of [
@@ -63,10 +63,10 @@ async function benchLogFile(): Promise<void> {
     [10, 300],
     [100, 200],
   ] as const) {
-    const made = batches(count, size, seq);
+    const created = batches(count, size, seq);
     seq += size * count;
     await measure(`log file, transactions of ${size}`, size * count, () => {
-      for (const batch of made) log.commit([append(1, 1, batch)]);
+      for (const batch of created) log.commit([append(1, 1, batch)]);
     });
   }
   log.close();
@@ -77,11 +77,11 @@ async function benchLogAdapter(store: LocalStore): Promise<void> {
   let seq = 1;
   for (const clients of [1, 16, 64, 256]) {
     const count = Math.min(20_000, 400 * clients);
-    const made = batches(1, count, seq)[0] ?? [];
+    const created = batches(1, count, seq)[0] ?? [];
     seq += count;
     let next = 0;
     const client = async () => {
-      for (let one = made[next++]; one !== undefined; one = made[next++]) {
+      for (let one = created[next++]; one !== undefined; one = created[next++]) {
         await submitDone(store, [append(1, 1, [one])]);
       }
     };
@@ -89,18 +89,18 @@ async function benchLogAdapter(store: LocalStore): Promise<void> {
     await measure(`log adapter, ${clients} clients`, count, () =>
       Promise.all(Array.from({ length: clients }, client)),
     );
-    say(`  ${(count / (store.log.commitCount - before)).toFixed(1)} rows a commit`);
+    print(`  ${(count / (store.log.commitCount - before)).toFixed(1)} rows a commit`);
   }
 }
 
 async function benchTable(): Promise<void> {
-  const table = new TableFile(path.join(folder, 'table-file.db'), {
+  const table = new TableFile(path.join(directory, 'table-file.db'), {
     newStoreId: 'a1',
     limits: defaultLimits,
   });
-  const made = batches(20, 5_000, 1);
+  const created = batches(20, 5_000, 1);
   await measure('table file, new keys, batches of 5,000', 100_000, () => {
-    for (const entries of made) table.apply([{ partition: 1, entries }]);
+    for (const entries of created) table.apply([{ partition: 1, entries }]);
   });
   const again = batches(20, 5_000, 1).map((batch, at) =>
     batch.map((_, index) =>
@@ -124,7 +124,7 @@ const partitionCount = 256;
  * from the log, as a worker does when its peers are in sync.
  */
 async function fill(keys: number, trimmed: boolean): Promise<void> {
-  const home = path.join(folder, trimmed ? 'filled-trimmed' : 'filled');
+  const home = path.join(directory, trimmed ? 'filled-trimmed' : 'filled');
   let store = await openLocalStore(home, storeOptions());
   const all = Array.from({ length: partitionCount }, (_, partition) => partition);
   await submitDone(
@@ -154,7 +154,7 @@ async function fill(keys: number, trimmed: boolean): Promise<void> {
     }
   });
   await checkpoint(store);
-  say(`  resident after filling ${(process.memoryUsage().rss / 1e6).toFixed(0)} MB`);
+  print(`  resident after filling ${(process.memoryUsage().rss / 1e6).toFixed(0)} MB`);
   await store.close();
   const opening = async (name: string) =>
     measure(name, 1, async () => (store = await openLocalStore(home, storeOptions())));
@@ -162,11 +162,11 @@ async function fill(keys: number, trimmed: boolean): Promise<void> {
   // Closes the log without recording a clean shutdown.
   await store.table.close();
   await store.log.close(false);
-  say(`  resident ${(process.memoryUsage().rss / 1e6).toFixed(0)} MB`);
+  print(`  resident ${(process.memoryUsage().rss / 1e6).toFixed(0)} MB`);
 }
 
 await benchLogFile();
-const threaded = await openLocalStore(path.join(folder, 'threads'), storeOptions());
+const threaded = await openLocalStore(path.join(directory, 'threads'), storeOptions());
 await benchLogAdapter(threaded);
 await threaded.close();
 await benchTable();
@@ -175,6 +175,6 @@ if (keys > 0) {
   await fill(keys, false);
   await fill(keys, true);
 }
-rmSync(folder, { recursive: true, force: true });
+rmSync(directory, { recursive: true, force: true });
 // The data directory lock is still held, because the local store was not fully closed.
 process.exit(0);

@@ -18,12 +18,12 @@ import {
   type LocalStorePlan,
 } from '../../../node/backup/restore/build-local-store.js';
 import { RestoreStagingDirectory } from '../../../node/backup/restore/staging-directory.js';
-import { newFolder, open, removeFolder } from './temp-directory.js';
+import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
 
 const epoch = 900;
 const bytes = (text: string) => new TextEncoder().encode(text);
 const row = { epoch: 3, contentType: 'text/plain', checksum: 0 };
-const answer = { outcome: 'done' as const, numbers: [4], rows: [] };
+const response = { outcome: 'done' as const, numbers: [4], rows: [] };
 const deadline = { at: 70_000, ttlMs: 9_000, version: { epoch: 3, seq: 4 } };
 
 function partitionOf(partition: number): RestoredPartition {
@@ -45,7 +45,7 @@ function partitionOf(partition: number): RestoredPartition {
         ...{
           logTime: 64_000,
           checksum: 0,
-          result: Buffer.from(encodeTransactionResult(answer)).toString('latin1'),
+          result: Buffer.from(encodeTransactionResult(response)).toString('latin1'),
         },
       },
     ],
@@ -54,15 +54,15 @@ function partitionOf(partition: number): RestoredPartition {
 }
 
 describe('local store built from a backup', () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
   const order = { folder: 'x', epoch, partitions: [2, 5] };
   const begin = (): LocalStorePlan => {
-    const restored = new RestoreStagingDirectory(folder);
+    const restored = new RestoreStagingDirectory(directory);
     const found = { folder: 'x', partitionCount: 8, highestEpoch: 3, instantMs: 0, endedAtMs: 0 };
     restored.begin({ wanted: '{}', order, found });
     return {
@@ -75,19 +75,19 @@ describe('local store built from a backup', () => {
   };
 
   it('replaces the empty local store, with new versions for rows, idempotency records and expiry times', async () => {
-    const empty = await open(folder);
+    const empty = await open(directory);
     await empty.close();
     const storeId = await buildLocalStore(
       begin(),
       (partition) => Promise.resolve(partitionOf(partition)),
       () => undefined,
     );
-    const restored = new RestoreStagingDirectory(folder);
+    const restored = new RestoreStagingDirectory(directory);
     restored.complete(storeId);
     expect(restored.installMarked('c', 'w')).toBe(false);
     restored.markForInstall(storeId);
     expect(restored.installMarked('c', 'w')).toBe(true);
-    const store = await open(folder);
+    const store = await open(directory);
     expect(store.recovered.storeId).toBe('b2');
     const base = { syncedEpoch: epoch, promisedEpoch: epoch, lastSeq: 7, baseSeq: 7, commitSeq: 7 };
     expect(store.recovered.replicas).toMatchObject([
@@ -106,15 +106,15 @@ describe('local store built from a backup', () => {
       digest: 12,
     });
     const { result = '' } = store.table.getIdempotencyRecord(2, 'transaction') ?? {};
-    expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(answer);
+    expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(response);
     await store.close();
   });
 
   it('is kept alongside a later restore until a ring selects one of them', async () => {
-    await (await open(folder)).close();
+    await (await open(directory)).close();
     const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
     const first = await buildLocalStore(begin(), readOne, () => undefined);
-    const restored = new RestoreStagingDirectory(folder);
+    const restored = new RestoreStagingDirectory(directory);
     restored.complete(first);
     const { found, wanted } = restored.readStarted() ?? { found: null, wanted: '' };
     if (found === null) throw new Error('nothing was begun');
@@ -123,21 +123,21 @@ describe('local store built from a backup', () => {
     restored.markForInstall(first);
     expect(restored.installMarked('c', 'w')).toBe(true);
     expect(restored.exists).toBe(false);
-    const store = await open(folder);
+    const store = await open(directory);
     expect(store.recovered.storeId).toBe(first);
     await store.close();
   });
 
   it('resumes after an interruption', async () => {
-    const asked: number[] = [];
+    const requested: number[] = [];
     const readOne = (partition: number) => {
-      asked.push(partition);
-      if (asked.length === 2) return Promise.reject(new Error('killed'));
+      requested.push(partition);
+      if (requested.length === 2) return Promise.reject(new Error('killed'));
       return Promise.resolve(partitionOf(partition));
     };
     await expect(buildLocalStore(begin(), readOne, () => undefined)).rejects.toThrow('killed');
     const storeId = await buildLocalStore({ ...begin(), newStoreId: 'another' }, readOne, () => undefined);
-    expect([asked, storeId]).toEqual([[2, 5, 5], 'b2']);
+    expect([requested, storeId]).toEqual([[2, 5, 5], 'b2']);
   });
 
   it('is not complete while part of its data is still in the WAL', async () => {
@@ -156,21 +156,21 @@ describe('local store built from a backup', () => {
   });
 
   it('finishes installing at the next start after a crash between the two file renames', async () => {
-    await (await open(folder)).close();
+    await (await open(directory)).close();
     const storeId = await buildLocalStore(
       begin(),
       (partition) => Promise.resolve(partitionOf(partition)),
       () => undefined,
     );
-    const restored = new RestoreStagingDirectory(folder);
+    const restored = new RestoreStagingDirectory(directory);
     restored.complete(storeId);
     restored.markForInstall(storeId);
     for (const name of ['log.db', 'table.db'])
-      renameSync(path.join(folder, name), path.join(folder, `${name}.disowned-1`));
-    renameSync(path.join(restored.directory, 'table.db'), path.join(folder, 'table.db'));
+      renameSync(path.join(directory, name), path.join(directory, `${name}.disowned-1`));
+    renameSync(path.join(restored.directory, 'table.db'), path.join(directory, 'table.db'));
     expect(restored.installMarked('c', 'w')).toBe(true);
     expect(restored.exists).toBe(false);
-    const store = await open(folder);
+    const store = await open(directory);
     expect(store.recovered.storeId).toBe('b2');
     await store.close();
   });

@@ -10,7 +10,7 @@ import { recoverLocalStore } from '../../../node/storage/crash-recovery.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { TableScrub } from '../../../node/storage/table/table-scrub.js';
 import { append, bytesOf, entry, promise, sync, textOf } from './entries.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 const files = ['log.db', 'log.db-wal', 'table.db', 'table.db-wal'];
 const partitions = [1, 2, 3];
@@ -38,13 +38,13 @@ function writtenAll(partition: number, fromSeq: number, throughSeq: number): Ent
   return Array.from({ length: throughSeq - fromSeq + 1 }, (_, index) => written(partition, fromSeq + index));
 }
 
-function openFiles(folder: string): { log: LogFile; table: TableFile } {
-  const log = new LogFile(path.join(folder, 'log.db'), {
+function openFiles(directory: string): { log: LogFile; table: TableFile } {
+  const log = new LogFile(path.join(directory, 'log.db'), {
     clusterId: 'c',
     newStoreId: 'a1',
     verify: 'afterUncleanEnd',
   });
-  const table = new TableFile(path.join(folder, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
+  const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
   return { log, table };
 }
 
@@ -53,8 +53,8 @@ function openFiles(folder: string): { log: LogFile; table: TableFile } {
  * WALs.
  */
 function makeImage(image: string, where: 'main' | 'wal'): void {
-  const folder = newFolder('memory');
-  const { log, table } = openFiles(folder);
+  const directory = createTempDirectory('memory');
+  const { log, table } = openFiles(directory);
   recoverLocalStore(log, table);
   for (const partition of partitions) {
     log.commit([promise(partition, 5), sync(partition, 5, 0, writtenAll(partition, 1, appliedSeq))]);
@@ -75,11 +75,11 @@ function makeImage(image: string, where: 'main' | 'wal'): void {
     table.makeDurable();
   }
   for (const name of files) {
-    if (existsSync(path.join(folder, name))) cpSync(path.join(folder, name), path.join(image, name));
+    if (existsSync(path.join(directory, name))) cpSync(path.join(directory, name), path.join(image, name));
   }
   log.close();
   table.close();
-  removeFolder(folder);
+  removeTempDirectory(directory);
 }
 
 function flipByte(file: string, at: number, mask: number): void {
@@ -91,16 +91,16 @@ function flipByte(file: string, at: number, mask: number): void {
 /** Outcome of opening corrupt files. In every case, the data that the local store returns must be correct. */
 type Outcome = 'whole' | 'shorter' | 'forgotten' | 'found' | 'lostData' | 'failed';
 
-function check(folder: string): Outcome {
+function check(directory: string): Outcome {
   let log: LogFile | null = null;
   let table: TableFile | null = null;
   try {
-    log = new LogFile(path.join(folder, 'log.db'), {
+    log = new LogFile(path.join(directory, 'log.db'), {
       clusterId: 'c',
       newStoreId: 'a1',
       verify: 'afterUncleanEnd',
     });
-    table = new TableFile(path.join(folder, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
+    table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
     const recovered = recoverLocalStore(log, table);
     return checkOpened(recovered, log, table);
   } catch (error) {
@@ -153,19 +153,19 @@ function checkOpened(recovered: RecoveredLocalStore, log: LogFile, table: TableF
  * fails the test.
  */
 function checkTable(table: TableFile, partition: number, throughSeq: number): boolean {
-  let sound = true;
+  let intact = true;
   for (let seq = 1; seq <= throughSeq; seq += 1) {
     const expected = entryContent(written(partition, seq));
     const row = table.get(partition, bytesOf(`key-${seq}`));
-    if (row === null || row === 'corrupt') sound = false;
+    if (row === null || row === 'corrupt') intact = false;
     else judge([textOf(row.value), row.version], [textOf(expected.value), expected.version]);
     if (expected.idempotencyKey !== '') {
       const reply = table.getIdempotencyRecord(partition, expected.idempotencyKey);
-      if (reply === null) sound = false;
+      if (reply === null) intact = false;
       else judge([reply.version, reply.digest], [expected.version, expected.digest]);
     }
   }
-  if (sound) return true;
+  if (intact) return true;
   const scrub = new TableScrub(table.database);
   const corrupt = new Set<number | null>();
   for (let step = 0; step < 20; step += 1) for (const one of scrub.step(100)) corrupt.add(one);
@@ -174,8 +174,8 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
 }
 
 it('scrubs a small table more slowly, so that a pass takes ten minutes', () => {
-  const folder = newFolder('memory');
-  const table = new TableFile(path.join(folder, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
+  const directory = createTempDirectory('memory');
+  const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
   const scrub = new TableScrub(table.database);
   const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, x'')`);
   const paces = [1, 60_000, 10_000_000].map((id) => {
@@ -184,12 +184,12 @@ it('scrubs a small table more slowly, so that a pass takes ten minutes', () => {
   });
   expect(paces).toEqual([20, 100, 200]);
   table.close();
-  removeFolder(folder);
+  removeTempDirectory(directory);
 });
 
 it('reports corruption of the last page of rows, which the scrub reads to estimate the row count', () => {
-  const folder = newFolder('memory');
-  const file = path.join(folder, 'table.db');
+  const directory = createTempDirectory('memory');
+  const file = path.join(directory, 'table.db');
   const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
   const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, ?)`);
   for (let id = 1; id <= 100; id += 1) insert.run(id, bytesOf(String(id)), new Uint8Array(500));
@@ -205,44 +205,44 @@ it('reports corruption of the last page of rows, which the scrub reads to estima
   const corrupt = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
   expect([...new TableScrub(corrupt.database).step(null)]).toEqual([null]);
   corrupt.close();
-  removeFolder(folder);
+  removeTempDirectory(directory);
 });
 
 describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in the %s files', (where) => {
   let image: string;
-  let folder: string;
+  let directory: string;
   beforeAll(() => {
-    image = newFolder('memory');
-    folder = newFolder('memory');
+    image = createTempDirectory('memory');
+    directory = createTempDirectory('memory');
     makeImage(image, where);
   });
   afterAll(() => {
-    removeFolder(image);
-    removeFolder(folder);
+    removeTempDirectory(image);
+    removeTempDirectory(directory);
   });
 
   function restore(): void {
     for (const name of [...files, 'log.db-shm', 'table.db-shm'])
-      rmSync(path.join(folder, name), { force: true });
+      rmSync(path.join(directory, name), { force: true });
     for (const name of files) {
-      if (existsSync(path.join(image, name))) cpSync(path.join(image, name), path.join(folder, name));
+      if (existsSync(path.join(image, name))) cpSync(path.join(image, name), path.join(directory, name));
     }
   }
 
   it('recovers all data from unmodified files', () => {
     restore();
-    expect(check(folder)).toBe('whole');
+    expect(check(directory)).toBe('whole');
   });
 
   it.each(files)('never returns wrong data after a bit flip in %s', (name) => {
-    const file = path.join(folder, name);
+    const file = path.join(directory, name);
     const random = randomFrom(files.indexOf(name) + 1);
     const outcomes = new Map<Outcome, number>();
     for (let trial = 0; trial < trials; trial += 1) {
       restore();
       if (!existsSync(file) || statSync(file).size === 0) return;
       flipByte(file, random(statSync(file).size), 1 << random(8));
-      const outcome = check(folder);
+      const outcome = check(directory);
       outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
     }
     // Most of a file is row data, so some corruption must be detected. Other files are exempt, because a WAL
@@ -254,13 +254,13 @@ describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in 
   it.each(files.filter((name) => name.endsWith('-wal')))(
     'never returns wrong data after %s is truncated',
     (name) => {
-      const file = path.join(folder, name);
+      const file = path.join(directory, name);
       const random = randomFrom(77);
       for (let trial = 0; trial < 25; trial += 1) {
         restore();
         if (!existsSync(file) || statSync(file).size === 0) return;
         truncateSync(file, random(statSync(file).size));
-        const outcome = check(folder);
+        const outcome = check(directory);
         // A table that is behind is rolled forward from the log. A lost log tail must be detected by the
         // peers.
         expect(name.startsWith('table') ? ['whole'] : ['whole', 'shorter', 'lostData']).toContain(outcome);

@@ -10,7 +10,7 @@ import { bytesOf, textOf } from './entries.js';
 import { open, read } from './temp-directory.js';
 import { writtenPartitions, writtenValue } from './written-values.js';
 
-export const program = fileURLToPath(new URL('./writer-process.js', import.meta.url));
+export const writerProgram = fileURLToPath(new URL('./writer-process.js', import.meta.url));
 
 /** Highest acknowledged sequence number of each partition. */
 export type Acks = Map<number, number>;
@@ -18,8 +18,8 @@ export type Acks = Map<number, number>;
 /**
  * Asserts that every acknowledged write is in the table or the log, and that all values match those written.
  */
-export async function expectAll(folder: string, acks: Acks): Promise<void> {
-  const store = await open(folder);
+export async function expectAcknowledgedWrites(directory: string, acks: Acks): Promise<void> {
+  const store = await open(directory);
   try {
     for (const partition of writtenPartitions)
       await expectPartition(store, partition, acks.get(partition) ?? 0);

@@ -14,19 +14,23 @@ import {
   type FixtureRecord,
   type FixtureRows,
 } from '../../support/release-fixtures.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 describe.each(fixturesOf('backup'))('%s', (archive) => {
-  let folder: string;
-  let told: FixtureRecord;
+  let directory: string;
+  let recorded: FixtureRecord;
   beforeEach(() => {
-    folder = newFolder();
-    told = unpackFixture(archive, folder);
+    directory = createTempDirectory();
+    recorded = unpackFixture(archive, directory);
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
-  async function restored(wanted: RecoveryTarget, expected = told.end): Promise<FixtureRows> {
-    const store = await openPointInTime(await openTarget({ folder }), wanted, path.join(folder, 'work'));
+  async function restored(desired: RecoveryTarget, expected = recorded.end): Promise<FixtureRows> {
+    const store = await openPointInTime(
+      await openTarget({ folder: directory }),
+      desired,
+      path.join(directory, 'work'),
+    );
     const found: FixtureRows = Object.fromEntries(Object.keys(expected).map((key) => [key, null]));
     for (let partition = 0; partition < store.manifest.partitionCount; partition += 1) {
       const part = await store.partition(partition);
@@ -42,11 +46,11 @@ describe.each(fixturesOf('backup'))('%s', (archive) => {
   }
 
   it('restores the latest state and the state at the full backup', async () => {
-    expect(await restored({ store: '', backup: '' })).toEqual(told.end);
-    const manifests = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    expect(await restored({ store: '', backup: '' })).toEqual(recorded.end);
+    const manifests = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
       name.endsWith('manifest.json'),
     );
     const backup = path.basename(path.dirname(manifests.sort().at(-1) ?? ''));
-    expect(await restored({ store: '', backup }, told.backup)).toEqual(told.backup);
+    expect(await restored({ store: '', backup }, recorded.backup)).toEqual(recorded.backup);
   });
 });

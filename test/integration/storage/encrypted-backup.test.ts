@@ -11,16 +11,16 @@ import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
-import { ArchivedTable } from './backup-harness.js';
+import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
-import { pair } from '../../support/age-key-pair.js';
+import { testKeyPair } from '../../support/age-key-pair.js';
 
-const opened: ArchivedTable[] = [];
+const opened: BackupHarness[] = [];
 afterEach(() => opened.splice(0).forEach((source) => source.close()));
 
 /** Creates an encrypted backup with `users/42` in its rows and `orders/7` in its log tail. */
-async function encryptedBackup(): Promise<ArchivedTable> {
-  const source = new ArchivedTable(undefined, [pair.recipient]);
+async function encryptedBackup(): Promise<BackupHarness> {
+  const source = new BackupHarness(undefined, [testKeyPair.recipient]);
   opened.push(source);
   source.write(0, { key: 'users/42', value: 'Ada' });
   source.apply(0);
@@ -31,26 +31,26 @@ async function encryptedBackup(): Promise<ArchivedTable> {
   const [finished] = await source.report('finished');
   const manifest = source.manifest(new Map([[0, 2]]), finished?.files ?? []);
   const content = Buffer.from(JSON.stringify(manifest));
-  expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+  expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return source;
 }
 
 /** Returns the same target, opened with the given private key. */
-function seenWith(source: ArchivedTable, identity: string): BackupTarget {
+function seenWith(source: BackupHarness, identity: string): BackupTarget {
   return new EncryptedTarget(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
 }
 
 it('decrypts with a private key given as text, as a file or as a mounted Secret', async () => {
   const source = await encryptedBackup();
-  const file = path.join(source.folder, 'key.txt');
-  writeFileSync(file, `# public key: ${pair.recipient}\n${pair.identity}\n`);
-  const secret = path.join(source.folder, 'secret');
+  const file = path.join(source.directory, 'key.txt');
+  writeFileSync(file, `# public key: ${testKeyPair.recipient}\n${testKeyPair.identity}\n`);
+  const secret = path.join(source.directory, 'secret');
   const { mkdirSync } = await import('node:fs');
   mkdirSync(path.join(secret, '..data'), { recursive: true });
-  writeFileSync(path.join(secret, 'key'), pair.identity);
-  for (const identity of [pair.identity, file, secret]) {
+  writeFileSync(path.join(secret, 'key'), testKeyPair.identity);
+  for (const identity of [testKeyPair.identity, file, secret]) {
     const target = seenWith(source, identity);
-    const reader = await BackupReader.open(target, source.backupFolder, source.folder);
+    const reader = await BackupReader.open(target, source.backupDirectory, source.directory);
     const restored = await reader.partition(0);
     expect([...restored.rows()].map(({ key }) => textOf(key)).sort()).toEqual(['orders/7', 'users/42']);
     restored.close();
@@ -60,11 +60,11 @@ it('decrypts with a private key given as text, as a file or as a mounted Secret'
 
 it('exposes no keys or values in any file, and lists the backup without the private key', async () => {
   const source = await encryptedBackup();
-  const folder = path.join(source.target.description, source.backupFolder);
-  const names = readdirSync(folder).sort();
+  const directory = path.join(source.target.description, source.backupDirectory);
+  const names = readdirSync(directory).sort();
   expect(names.filter((name) => !name.endsWith('.sqlite.gz.age'))).toEqual(['manifest.json']);
   for (const name of names) {
-    const text = readFileSync(path.join(folder, name), 'latin1');
+    const text = readFileSync(path.join(directory, name), 'latin1');
     expect(text).not.toMatch(/users|orders|Ada|secret/);
     if (name !== 'manifest.json') expect(text).toMatch(/^age-encryption\.org\/v1\n/);
   }
@@ -83,9 +83,9 @@ it('rejects a missing or wrong private key before the restore starts', async () 
   const checkKeys = async (target: BackupTarget) =>
     (await BackupCatalog.open(target)).checkKeys({ backup, restorePoint: null });
   await expect(checkKeys(source.target)).rejects.toMatchObject({ kind: 'refused' });
-  const stranger = seenWith(source, (await generateAgeKeyPair()).identity);
-  await expect(checkKeys(stranger)).rejects.toThrow('does not match any recipient');
-  await checkKeys(seenWith(source, pair.identity));
+  const outsider = seenWith(source, (await generateAgeKeyPair()).identity);
+  await expect(checkKeys(outsider)).rejects.toThrow('does not match any recipient');
+  await checkKeys(seenWith(source, testKeyPair.identity));
   expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('decryption key (KVORUM_BACKUP_IDENTITY)');
   expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is not a valid age public key');
 });
@@ -94,14 +94,14 @@ it('verifies file integrity without the private key, and the contents with it', 
   const source = await encryptedBackup();
   const [backup] = (await findBackups(source.target)).found;
   if (backup === undefined) throw new Error('there is no backup');
-  const reading = seenWith(source, pair.identity);
+  const reading = seenWith(source, testKeyPair.identity);
   const keys: (number | null)[] = [];
-  const options = { store: '', backup: '', all: false, workDirectory: source.folder };
+  const options = { store: '', backup: '', all: false, workDirectory: source.directory };
   for (const target of [source.target, reading])
     await verifyTarget(target, { ...options, onVerified: (verified) => keys.push(verified.keys) });
   expect(keys).toEqual([null, 2]);
   const { name = '' } = backup.manifest.files[0] ?? {};
-  const file = path.join(source.target.description, source.backupFolder, name);
+  const file = path.join(source.target.description, source.backupDirectory, name);
   const changed = readFileSync(file);
   changed[changed.length - 1] = 255 - (changed.at(-1) ?? 0);
   writeFileSync(file, changed);

@@ -13,13 +13,13 @@ export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
 }
 
-export type EntryParts = Partial<Omit<EntryContent, 'key' | 'value'>> & {
+export type EntryFields = Partial<Omit<EntryContent, 'key' | 'value'>> & {
   key?: string;
   value?: string | Uint8Array;
 };
 
 /** Returns an entry that puts `value-<seq>` at `key-<seq>`. `parts` overrides its fields. */
-export function entry(epoch: number, seq: number, parts: EntryParts = {}): Entry {
+export function entry(epoch: number, seq: number, parts: EntryFields = {}): Entry {
   const { key = `key-${seq}`, value = `value-${seq}`, kind = 'put', ...rest } = parts;
   const content: EntryContent = {
     kind,
@@ -41,7 +41,7 @@ export function entries(epoch: number, fromSeq: number, throughSeq: number): Ent
 }
 
 /** Returns an entry of epoch 5 whose encoding is exactly `bytes` long. */
-export function sized(seq: number, bytes: number): Entry {
+export function entryOfSize(seq: number, bytes: number): Entry {
   const { length } = entry(5, seq, { value: '' }).bytes;
   return entry(5, seq, { value: 'x'.repeat(bytes - length) });
 }
@@ -63,7 +63,7 @@ export function promise(partition: number, epoch: number): LogCommand {
  * Flips a bit of a log entry, so that only the entry's own checksum detects it. Returns false without a
  * change if the entry is part of a multi-block record, whose data may be in a different block than its item.
  */
-export function spoilEntry(database: Database.Database, partition: number, seq: number): boolean {
+export function corruptEntry(database: Database.Database, partition: number, seq: number): boolean {
   const slots = database.prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log').raw().all();
   for (const [slot, block] of slots) {
     const item = readBlockItems(block, readBlockHeader(block)).find(

@@ -8,10 +8,10 @@ import { append, bytesOf, entry, promise, sync } from './entries.js';
 import {
   apply,
   checkpoint,
-  newFolder,
+  createTempDirectory,
   open,
   read,
-  removeFolder,
+  removeTempDirectory,
   submit,
   submitDone,
 } from './temp-directory.js';
@@ -23,17 +23,17 @@ const diskBytes = 6 * 1024 * 1024;
  * Mounts a tmpfs of a few megabytes. Returns false on failure: this requires root, and some containers forbid
  * it.
  */
-function mountSmallDisk(folder: string): boolean {
+function mountSmallDisk(directory: string): boolean {
   try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'tmpfs', folder], { stdio: 'pipe' });
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'tmpfs', directory], { stdio: 'pipe' });
     return true;
   } catch {
     return false;
   }
 }
 
-function freeBytes(folder: string): number {
-  const { bavail, bsize } = statfsSync(folder);
+function freeBytes(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory);
   return bavail * bsize;
 }
 
@@ -41,8 +41,8 @@ function freeBytes(folder: string): number {
  * Fallback for when tmpfs cannot be mounted: simulates a full disk with SQLite's page limit, on the log file
  * only and without threads.
  */
-function withinBound(folder: string): void {
-  const log = new LogFile(path.join(folder, 'log.db'), { clusterId: 'c', newStoreId: 'a1', maxPages: 60 });
+function withinBound(directory: string): void {
+  const log = new LogFile(path.join(directory, 'log.db'), { clusterId: 'c', newStoreId: 'a1', maxPages: 60 });
   log.commit([promise(1, 1), sync(1, 1)]);
   let seq = 0;
   const write = () => {
@@ -60,27 +60,27 @@ function withinBound(folder: string): void {
 }
 
 describe.each(commitStrategies)('full disk, with the log committed %s', (_, commitStrategy) => {
-  let folder: string;
+  let directory: string;
   let mounted = false;
   let opened: LocalStore | null = null;
   beforeEach(() => {
-    folder = newFolder();
-    mounted = mountSmallDisk(folder);
+    directory = createTempDirectory();
+    mounted = mountSmallDisk(directory);
   });
   afterEach(async () => {
     await opened?.close();
-    if (mounted) execFileSync('umount', ['-l', folder]);
-    removeFolder(folder);
+    if (mounted) execFileSync('umount', ['-l', directory]);
+    removeTempDirectory(directory);
   });
 
   it('reports a full disk, keeps serving reads, and accepts writes again when space is freed', async () => {
     if (!mounted) {
-      withinBound(folder);
+      withinBound(directory);
       return;
     }
-    const data = path.join(folder, 'data');
+    const data = path.join(directory, 'data');
     mkdirSync(data);
-    const ballast = path.join(folder, 'ballast');
+    const ballast = path.join(directory, 'ballast');
     const store = await open(data, { commitStrategy: commitStrategy(), walBytes: diskBytes });
     opened = store;
     await submitDone(store, [promise(1, 1), sync(1, 1)]);
@@ -93,7 +93,7 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     };
     expect(await write()).toBe('done');
     expect(await apply(store, 1, [entry(1, 1, { value })])).toBe('applied');
-    writeFileSync(ballast, Buffer.alloc(freeBytes(folder) - 200_000));
+    writeFileSync(ballast, Buffer.alloc(freeBytes(directory) - 200_000));
 
     let status: string | undefined = 'done';
     for (let round = 0; status === 'done' && round < 100; round += 1) status = await write();
@@ -116,10 +116,10 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
 
   it('keeps accepting writes that fit into reused space in the log file', async () => {
     if (!mounted) {
-      withinBound(folder);
+      withinBound(directory);
       return;
     }
-    const data = path.join(folder, 'data');
+    const data = path.join(directory, 'data');
     const first = await open(data);
     const entryOf = (seq: number) => entry(1, seq, { value: 'x'.repeat(20_000) });
     await submitDone(first, [
@@ -141,28 +141,28 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
       return result?.status;
     };
     await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: 10 }]);
-    writeFileSync(path.join(folder, 'ballast'), Buffer.alloc(freeBytes(folder) - 300_000));
-    let refused = 0;
+    writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - 300_000));
+    let rejected = 0;
     for (let seq = 11; seq <= 100; seq += 1) {
       let status = await write(seq);
       // The WAL was full. It is reset after this failure, so the retry succeeds.
       if (status === 'full') {
-        refused += 1;
+        rejected += 1;
         status = await write(seq);
       }
       expect(status).toBe('done');
       await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: seq }]);
     }
-    expect(refused).toBeGreaterThan(0);
-    rmSync(path.join(folder, 'ballast'));
+    expect(rejected).toBeGreaterThan(0);
+    rmSync(path.join(directory, 'ballast'));
   });
 
   it('closes the local store, and reopens it once space is freed', async () => {
     if (!mounted) {
-      withinBound(folder);
+      withinBound(directory);
       return;
     }
-    const data = path.join(folder, 'data');
+    const data = path.join(directory, 'data');
     const store = await open(data, { commitStrategy: commitStrategy(), walBytes: diskBytes });
     opened = store;
     // The log's checkpoint needs more space than removing the table's WAL frees.
@@ -173,11 +173,11 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     await apply(store, 1, entries.slice(0, 1));
     // Waits until the table thread has finished writing its files.
     await checkpoint(store);
-    writeFileSync(path.join(folder, 'ballast'), Buffer.alloc(freeBytes(folder)));
+    writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory)));
     opened = null;
     await store.close();
     await expect(open(data)).rejects.toMatchObject({ name: 'StorageError' });
-    rmSync(path.join(folder, 'ballast'));
+    rmSync(path.join(directory, 'ballast'));
     opened = await open(data);
     expect(opened.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 10, appliedSeq: 1 }]);
   });

@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 /** Runs in a child process, because permissions do not apply to root. It prints one outcome per target. */
 const script = `
@@ -32,7 +32,7 @@ it('skips unrelated directories with a warning, and fails on those that may hide
     `${timeline}/backups/2026-12-18T03-17-02Z`,
     `${timeline}/log/marks`,
   ];
-  const root = newFolder();
+  const root = createTempDirectory();
   const cases = [...unrelated, ...related].map((name, index) => ({
     name,
     folder: path.join(root, String(index)),
@@ -47,13 +47,13 @@ it('skips unrelated directories with a warning, and fails on those that may hide
   setModes(0);
   try {
     const module = path.resolve(import.meta.dirname, '../../../backup/targets/directory-target.js');
-    const words = ['--input-type=module', '-e', script, module, ...cases.map(({ folder }) => folder)];
-    expect(JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' }))).toEqual([
+    const args = ['--input-type=module', '-e', script, module, ...cases.map(({ folder }) => folder)];
+    expect(JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' }))).toEqual([
       ...unrelated.map(() => ({ names: ['file'], warnings: 1 })),
       ...related.map(() => 'refused'),
     ]);
   } finally {
     setModes(0o700);
-    removeFolder(root);
+    removeTempDirectory(root);
   }
 });

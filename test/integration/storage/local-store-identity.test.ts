@@ -6,7 +6,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { append, entry, promise, sync } from './entries.js';
-import { newFolder, open, removeFolder, submitDone } from './temp-directory.js';
+import { createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
 import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
@@ -14,23 +14,23 @@ import type { LocalStore } from '../../../node/storage/open-local-store.js';
 const runOf = (worker: string) => ({ boot: { worker, runId: `run of ${worker}` } });
 
 describe('data directory of another worker', () => {
-  let folder: string;
+  let directory: string;
 
   beforeEach(async () => {
-    folder = newFolder('memory');
-    const store = await open(folder, runOf('worker-2'));
+    directory = createTempDirectory('memory');
+    const store = await open(directory, runOf('worker-2'));
     await submitDone(store, [promise(0, 5), sync(0, 5), append(0, 5, [entry(5, 1)])]);
     await store.close();
   });
 
   afterEach(() => {
     enableAllRules();
-    removeFolder(folder);
+    removeTempDirectory(directory);
   });
 
   it("is rejected with the owner's name, and left unchanged", async () => {
-    await expect(open(folder, runOf('worker-1'))).rejects.toThrow('belongs to worker-2, not to worker-1');
-    const store = await open(folder, runOf('worker-2'));
+    await expect(open(directory, runOf('worker-1'))).rejects.toThrow('belongs to worker-2, not to worker-1');
+    const store = await open(directory, runOf('worker-2'));
     expect(store.recovered.runs.map(({ bootCount }) => bootCount)).toEqual([1, 2]);
     expect(store.recovered.replicas).toMatchObject([{ partition: 0, lastSeq: 1 }]);
     await store.close();
@@ -38,20 +38,20 @@ describe('data directory of another worker', () => {
 
   it('is taken over when `store-matches-worker` is disabled', async () => {
     disableRule('store-matches-worker');
-    const store = await open(folder, runOf('worker-1'));
+    const store = await open(directory, runOf('worker-1'));
     expect(store.recovered.bootCount).toBe(2);
     await store.close();
   });
 });
 
 describe('metadata for stale disk detection', () => {
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = newFolder('memory');
+    directory = createTempDirectory('memory');
   });
 
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
   /** Returns the log position before the transactions and after each of them. */
   async function positions(store: LocalStore, ...transactions: LogCommand[][]): Promise<number[]> {
@@ -64,7 +64,7 @@ describe('metadata for stale disk detection', () => {
   }
 
   it('advances the position with every promise, synced epoch and entry, and persists it', async () => {
-    const first = await open(folder, { boot: { worker: 'w', runId: 'run-1' } });
+    const first = await open(directory, { boot: { worker: 'w', runId: 'run-1' } });
     const found = await positions(
       first,
       [promise(0, 5)],
@@ -76,7 +76,7 @@ describe('metadata for stale disk detection', () => {
     expect(found).toEqual([...new Set(found)].sort((a, b) => a - b));
     const reached = found.at(-1);
     await first.close();
-    const second = await open(folder, { boot: { worker: 'w', runId: 'run-2' } });
+    const second = await open(directory, { boot: { worker: 'w', runId: 'run-2' } });
     expect(second.log.position).toBe(reached);
     expect(second.recovered.runs).toEqual([
       { bootCount: 1, runId: 'run-1', startPosition: found[0] },
@@ -87,7 +87,7 @@ describe('metadata for stale disk detection', () => {
 
   it('keeps the latest 64 boots and the last confirmed deployment ID', () => {
     const options = { clusterId: 'c', newStoreId: 'a1' };
-    const file = path.join(folder, 'log.db');
+    const file = path.join(directory, 'log.db');
     const log = new LogFile(file, options);
     for (let count = 1; count <= 66; count += 1) log.recordBoot({ worker: 'w', runId: `run-${count}` });
     log.commit([{ type: 'home', home: 'here' }]);

@@ -8,18 +8,25 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { LockedFile } from '../../../node/storage/lock-holders.js';
 import { append, entries, promise, sync } from './entries.js';
-import { apply, newFolder, open, removeFolder, submit, submitDone } from './temp-directory.js';
+import {
+  apply,
+  createTempDirectory,
+  open,
+  removeTempDirectory,
+  submit,
+  submitDone,
+} from './temp-directory.js';
 
-let folder: string;
+let directory: string;
 const others: ChildProcess[] = [];
 
 beforeEach(() => {
-  folder = newFolder();
+  directory = createTempDirectory();
 });
 
 afterEach(() => {
   for (const other of others.splice(0)) other.kill('SIGKILL');
-  removeFolder(folder);
+  removeTempDirectory(directory);
 });
 
 const shell = `
@@ -30,7 +37,7 @@ setInterval(() => undefined, 1000);`;
 
 /** Runs SQL on a database file in another process, which keeps its transaction open. */
 async function inAnotherProcess(file: string, sql: string): Promise<ChildProcess> {
-  const given = ['-e', shell, path.join(folder, file), sql];
+  const given = ['-e', shell, path.join(directory, file), sql];
   const other = spawn(process.execPath, given, { stdio: ['ignore', 'pipe', 'ignore'] });
   others.push(other);
   await once(other.stdout, 'data');
@@ -48,7 +55,7 @@ describe('database files locked by another process', () => {
     async (where) => {
       const locked: LockedFile[] = [];
       const commitStrategy = { shouldCommitInline: () => where === 'here', recordCommit: () => undefined };
-      const store = await open(folder, { commitStrategy, onLocked: (found) => locked.push(found) });
+      const store = await open(directory, { commitStrategy, onLocked: (found) => locked.push(found) });
       await submitDone(store, [promise(1, 5), sync(1, 5)]);
       const child = await inAnotherProcess('log.db', 'BEGIN IMMEDIATE');
       const first = append(1, 5, entries(5, 1, 1));
@@ -58,7 +65,7 @@ describe('database files locked by another process', () => {
       await end(child);
       expect(await submit(store, [first])).toEqual([{ status: 'done' }]);
       await store.close();
-      const again = await open(folder);
+      const again = await open(directory);
       expect(again.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 1 }]);
       await again.close();
     },
@@ -66,7 +73,7 @@ describe('database files locked by another process', () => {
 
   it('waits for a locked table and applies the entries after the lock is released', async () => {
     const locked: LockedFile[] = [];
-    const store = await open(folder, { onLocked: (found) => locked.push(found) });
+    const store = await open(directory, { onLocked: (found) => locked.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     const child = await inAnotherProcess('table.db', 'BEGIN IMMEDIATE');
     let outcome = '';
@@ -79,7 +86,7 @@ describe('database files locked by another process', () => {
   });
 
   it.each(['log.db', 'table.db'])('closes without data loss while %s is locked', async (file) => {
-    const store = await open(folder);
+    const store = await open(directory);
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     const child = await inAnotherProcess(file, 'BEGIN IMMEDIATE');
     const closing = store.close();
@@ -87,7 +94,7 @@ describe('database files locked by another process', () => {
     if (file === 'log.db') await expect(closing).rejects.toThrow('database is locked');
     else await closing;
     await end(child);
-    const again = await open(folder);
+    const again = await open(directory);
     expect(again.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 3 }]);
     await again.close();
   });
@@ -98,14 +105,14 @@ describe('database files locked by another process', () => {
     ['log.db', 'PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE'],
     ['table.db', 'PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE'],
   ])('waits at startup for a lock on %s (%s)', async (file, sql) => {
-    const first = await open(folder);
+    const first = await open(directory);
     await submitDone(first, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     await first.close();
     const child = await inAnotherProcess(file, sql);
-    let tell: (found: LockedFile) => void = () => undefined;
-    const told = new Promise<LockedFile>((resolve) => (tell = resolve));
-    const opening = open(folder, { onLocked: (found) => tell(found) });
-    expect((await told).file).toBe(file);
+    let report: (found: LockedFile) => void = () => undefined;
+    const reported = new Promise<LockedFile>((resolve) => (report = resolve));
+    const opening = open(directory, { onLocked: (found) => report(found) });
+    expect((await reported).file).toBe(file);
     await end(child);
     const store = await opening;
     expect(store.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 3 }]);
@@ -114,7 +121,7 @@ describe('database files locked by another process', () => {
 
   it('identifies a reader that keeps the WAL growing, on Linux', async () => {
     const held: LockedFile[] = [];
-    const store = await open(folder, { walBytes: 4_096, onLocked: (found) => held.push(found) });
+    const store = await open(directory, { walBytes: 4_096, onLocked: (found) => held.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const child = await inAnotherProcess('log.db', 'BEGIN; SELECT count(*) FROM log');
     for (let seq = 1; seq <= 200 && held.length === 0; seq += 1)
@@ -127,12 +134,12 @@ describe('database files locked by another process', () => {
   });
 
   it('does not wait for readers at startup', async () => {
-    const first = await open(folder);
+    const first = await open(directory);
     await submitDone(first, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     for (const file of ['log.db', 'table.db']) {
       await inAnotherProcess(file, 'BEGIN; SELECT count(*) FROM sqlite_schema');
     }
     await first.close();
-    await (await open(folder)).close();
+    await (await open(directory)).close();
   });
 });

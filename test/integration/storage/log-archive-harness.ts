@@ -12,21 +12,21 @@ import { LogArchiveSession } from '../../../node/backup/log/log-archive-session.
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { openPointInTime } from '../../support/backup-listing.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
-import { ArchivedTable } from './backup-harness.js';
+import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
 
 const place = { run: 'r', target: '', directory: 'c/life', branch: 0 };
 
-export class LoggedTable {
-  readonly source: ArchivedTable;
+export class LogArchiveHarness {
+  readonly source: BackupHarness;
   readonly reports: LogArchiveReport[] = [];
-  readonly marks: RestorePoint[] = [];
+  readonly restorePoints: RestorePoint[] = [];
   readonly run: LogArchiveSession;
   private named = 0;
 
   /** @param recipients - age public keys to encrypt all files to. */
   constructor(fileBytes: number, other?: BackupTarget, recipients: readonly string[] = []) {
-    this.source = new ArchivedTable(undefined, recipients);
+    this.source = new BackupHarness(undefined, recipients);
     const target = other ?? this.source.target;
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: LogArchiver = new LogArchiver({
@@ -55,7 +55,10 @@ export class LoggedTable {
     this.run.handleCommand({ type: 'follow', ...place, items });
   }
 
-  async told<T extends LogArchiveReport['type']>(type: T, count = 1): Promise<LogArchiveReportOf<T>[]> {
+  async waitForReports<T extends LogArchiveReport['type']>(
+    type: T,
+    count = 1,
+  ): Promise<LogArchiveReportOf<T>[]> {
     const found = () =>
       this.reports.filter((report): report is LogArchiveReportOf<T> => report.type === type);
     while (found().length < count) {
@@ -70,13 +73,13 @@ export class LoggedTable {
   }
 
   /** Writes a restore point as the controller would. Returns its time. */
-  async mark(sinceSeq = 0): Promise<number> {
+  async takeRestorePoint(sinceSeq = 0): Promise<number> {
     const items = this.positions();
     this.run.handleCommand({ type: 'seal', run: 'r', items });
     const isWritten = ({ partition, seq }: { partition: number; seq: number }) =>
       seq <= Math.max(0, ...this.rangesOf(partition).map(({ throughSeq }) => throughSeq));
     while (!items.every(isWritten)) await nextTurn();
-    const stored = await this.told('stored', 0);
+    const stored = await this.waitForReports('stored', 0);
     const files = stored.slice(this.named).map(({ ranges, name, bytes, sha256, rows }) => {
       return {
         name,
@@ -87,18 +90,18 @@ export class LoggedTable {
       };
     });
     this.named = stored.length;
-    const number = this.marks.length + 1;
+    const number = this.restorePoints.length + 1;
     const wallMs = 1_000_000 + number;
-    const mark: RestorePoint = {
+    const restorePoint: RestorePoint = {
       ...{ format: 1, release: '0', number, first: 1, sinceMs: 0, fromEpoch: 0, branch: 0, wallMs },
       ...{ dataFormat: 2, highestEpoch: 5, files },
       partitions: items.map(({ seq }) => [5, seq, sinceSeq]),
     };
-    this.marks.push(mark);
-    const content = Buffer.from(JSON.stringify(mark));
+    this.restorePoints.push(restorePoint);
+    const content = Buffer.from(JSON.stringify(restorePoint));
     this.run.handleCommand({ type: 'mark', ...place, number, wallMs, content });
-    const [answer] = (await this.told('marked', number)).slice(-1);
-    expect(answer).toMatchObject({ number, reason: '' });
+    const [response] = (await this.waitForReports('marked', number)).slice(-1);
+    expect(response).toMatchObject({ number, reason: '' });
     return wallMs;
   }
 
@@ -118,7 +121,7 @@ export class LoggedTable {
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);
     const content = Buffer.from(JSON.stringify(manifest));
-    expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+    expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   }
 
   async restored(
@@ -127,8 +130,8 @@ export class LoggedTable {
     target = this.source.target,
   ): Promise<Record<string, string>> {
     const instant = at === undefined ? {} : { at };
-    const wanted = { store: '', backup: '', ...instant };
-    const store = await openPointInTime(target, wanted, this.source.folder, {
+    const desired = { store: '', backup: '', ...instant };
+    const store = await openPointInTime(target, desired, this.source.directory, {
       partitions: [partition],
     });
     try {

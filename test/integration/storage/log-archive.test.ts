@@ -13,23 +13,23 @@ import { DownloadedFiles } from '../../../backup/read/downloaded-files.js';
 import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
-import type { ArchivedTable } from './backup-harness.js';
+import type { BackupHarness } from './backup-harness.js';
 import { bytesOf, textOf } from './entries.js';
-import { LoggedTable } from './log-archive-harness.js';
+import { LogArchiveHarness } from './log-archive-harness.js';
 
-const opened: LoggedTable[] = [];
+const opened: LogArchiveHarness[] = [];
 
 afterEach(() => {
   for (const logged of opened.splice(0)) logged.close();
 });
 
-function loggedTable(...given: ConstructorParameters<typeof LoggedTable>): LoggedTable {
-  const logged = new LoggedTable(...given);
+function createHarness(...given: ConstructorParameters<typeof LogArchiveHarness>): LogArchiveHarness {
+  const logged = new LogArchiveHarness(...given);
   opened.push(logged);
   return logged;
 }
 
-function stateAt(source: ArchivedTable, partition: number, throughSeq: number): Record<string, string> {
+function stateAt(source: BackupHarness, partition: number, throughSeq: number): Record<string, string> {
   const state = new Map<string, string>();
   for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
     const { kind, key, value } = entryContent(entry);
@@ -40,7 +40,7 @@ function stateAt(source: ArchivedTable, partition: number, throughSeq: number): 
 }
 
 it('restores the state at every restore point from a full backup and the log archive', async () => {
-  const logged = loggedTable(1_500);
+  const logged = createHarness(1_500);
   const { source } = logged;
   const write = (count: number) => {
     for (let at = 0; at < count; at += 1) {
@@ -51,38 +51,38 @@ it('restores the state at every restore point from a full backup and the log arc
   write(20);
   for (const partition of [0, 1]) source.apply(partition);
   logged.follow(0, 1);
-  await logged.mark();
+  await logged.takeRestorePoint();
   await logged.backUp();
   const instants = new Map<number, number[]>();
   for (let round = 0; round < 4; round += 1) {
     write(11 * round);
     const lengths = [0, 1].map((partition) => source.logs.get(partition)?.length ?? 0);
-    instants.set(await logged.mark(), lengths);
+    instants.set(await logged.takeRestorePoint(), lengths);
   }
   for (const [at, lengths] of instants)
     for (const partition of [0, 1])
       expect(await logged.restored(partition, at)).toEqual(
         stateAt(source, partition, lengths[partition] ?? 0),
       );
-  const newest = [...instants].at(-1)?.[1][1] ?? 0;
-  expect(await logged.restored(1)).toEqual(stateAt(source, 1, newest));
+  const latest = [...instants].at(-1)?.[1][1] ?? 0;
+  expect(await logged.restored(1)).toEqual(stateAt(source, 1, latest));
   const outside = [...instants.keys()].at(-1) ?? 0;
   await expect(logged.restored(0, outside + 1)).rejects.toThrow(/cannot be restored.*from .* to/);
   // Reading leaves no temporary files behind.
-  expect(readdirSync(source.folder).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
+  expect(readdirSync(source.directory).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
 });
 
 it('encrypts the log archive with the same key as full backups', async () => {
   const { recipient, identity } = await generateAgeKeyPair();
-  const logged = loggedTable(1e6, undefined, [recipient]);
+  const logged = createHarness(1e6, undefined, [recipient]);
   const { source } = logged;
   source.write(0, { key: 'users/42', value: 'Ada' });
   source.apply(0);
   logged.follow(0);
-  await logged.mark();
+  await logged.takeRestorePoint();
   await logged.backUp();
   source.write(0, { key: 'users/43', value: 'Grace' });
-  const at = await logged.mark();
+  const at = await logged.takeRestorePoint();
   const { description } = source.target;
   const names = readdirSync(description, { recursive: true, encoding: 'utf8' });
   const files = names.filter((name) => /\.(age|json|gz)$/.test(name));
@@ -98,36 +98,36 @@ it('encrypts the log archive with the same key as full backups', async () => {
 });
 
 it('skips ahead when the log was compacted past the archive, and reports the new start position', async () => {
-  const logged = loggedTable(1e6);
+  const logged = createHarness(1e6);
   const { source } = logged;
   for (let count = 0; count < 5; count += 1) source.write(0, {});
   logged.follow(0);
-  await logged.mark();
+  await logged.takeRestorePoint();
   for (let count = 0; count < 9; count += 1) source.write(0, {});
   source.trimmed.set(0, 11);
-  expect(await logged.told('following', 2)).toMatchObject([
+  expect(await logged.waitForReports('following', 2)).toMatchObject([
     { items: [{ partition: 0, seq: 0 }] },
     { items: [{ partition: 0, seq: 11 }] },
   ]);
-  await logged.mark(11);
-  expect((await logged.told('stored')).at(-1)?.ranges).toEqual([
+  await logged.takeRestorePoint(11);
+  expect((await logged.waitForReports('stored')).at(-1)?.ranges).toEqual([
     { partition: 0, afterSeq: 11, throughSeq: 14 },
   ]);
 });
 
 it('limits buffering while the target is unavailable, and resumes when it recovers', async () => {
-  let isAway = true;
+  let isUnreachable = true;
   const stored = new Map<string, Uint8Array>();
   const target = {
     description: 'a target',
     put(name: string, content: Uint8Array) {
-      if (isAway) return Promise.reject(new TargetError('refused', 'disk full'));
+      if (isUnreachable) return Promise.reject(new TargetError('refused', 'disk full'));
       stored.set(name, content);
       return Promise.resolve();
     },
     get: (name: string) => Promise.resolve([stored.get(name)] as never),
   } as Partial<BackupTarget> as BackupTarget;
-  const logged = loggedTable(1_000, target);
+  const logged = createHarness(1_000, target);
   const { source } = logged;
   logged.source.write(0, {});
   logged.follow(0);
@@ -143,25 +143,25 @@ it('limits buffering while the target is unavailable, and resumes when it recove
     logged.run.feed();
     await nextTurn();
   }
-  expect(await logged.told('delayed')).not.toEqual([]);
+  expect(await logged.waitForReports('delayed')).not.toEqual([]);
   expect(read).toBeLessThan(10 * 1024 * 1024);
-  isAway = false;
-  await logged.mark();
+  isUnreachable = false;
+  await logged.takeRestorePoint();
   expect(stored.size).toBeGreaterThan(2);
 });
 
 it('returns the version history of a key, latest first and without duplicates from overlapping archives', async () => {
-  const logged = loggedTable(1e6);
+  const logged = createHarness(1e6);
   const { source } = logged;
   for (const value of ['one', 'two']) source.write(0, { key: 'page', value });
   source.write(0, { key: 'other' });
   logged.follow(0);
-  await logged.mark();
+  await logged.takeRestorePoint();
   logged.follow(0);
   source.write(0, { key: 'page', kind: 'delete' });
-  await logged.mark();
+  await logged.takeRestorePoint();
   const found = [];
-  const work = path.join(source.folder, 'work');
+  const work = path.join(source.directory, 'work');
   const catalog = await BackupCatalog.open(source.target);
   for await (const version of readArchivedVersions(catalog, { store: '' }, bytesOf('page'), work))
     found.push([version.seq, version.isDelete, textOf(version.value)]);
@@ -173,15 +173,15 @@ it('returns the version history of a key, latest first and without duplicates fr
 });
 
 it('rejects a fetched file whose hash does not match', async () => {
-  const logged = loggedTable(1e6);
+  const logged = createHarness(1e6);
   logged.source.write(0, {});
   logged.source.apply(0);
   logged.follow(0);
-  await logged.mark();
-  const [file] = logged.marks[0]?.files ?? [];
-  const { target, folder } = logged.source;
+  await logged.takeRestorePoint();
+  const [file] = logged.restorePoints[0]?.files ?? [];
+  const { target, directory } = logged.source;
   const changed = { name: file?.name ?? '', bytes: 1, sha256: '0'.repeat(64) };
-  const fetched = new DownloadedFiles(target, 'c/life/log', path.join(folder, 'work'));
+  const fetched = new DownloadedFiles(target, 'c/life/log', path.join(directory, 'work'));
   await expect(fetched.file(changed)).rejects.toThrow('hash does not match');
   await fetched.close();
 });

@@ -13,7 +13,7 @@ import {
   readBlockItems,
   MultiBlockRecordBuilder,
 } from '../../../node/storage/log/log-block.js';
-import { entry, sized } from './entries.js';
+import { entry, entryOfSize } from './entries.js';
 
 interface Found {
   partition: number;
@@ -49,7 +49,7 @@ describe('log block', () => {
         const builder = new BlockBuilder();
         const taken: Found[] = [];
         lengths.forEach((length, index) => {
-          const one = sized(index + 1, length);
+          const one = entryOfSize(index + 1, length);
           if (!builder.fits(one)) return;
           builder.add(index, one);
           taken.push(asFound(index, one));
@@ -64,23 +64,23 @@ describe('log block', () => {
 
   it('accepts an entry up to the exact capacity of the block', () => {
     const most = blockBytes - blockHeaderBytes - itemBytes;
-    expect(new BlockBuilder().fits(sized(1, most))).toBe(true);
-    expect(new BlockBuilder().fits(sized(1, most + 1))).toBe(false);
+    expect(new BlockBuilder().fits(entryOfSize(1, most))).toBe(true);
+    expect(new BlockBuilder().fits(entryOfSize(1, most + 1))).toBe(false);
   });
 
   it('detects a bit flip in any byte of the header or the items', () => {
     const builder = new BlockBuilder();
     builder.add(1, entry(5, 1));
     builder.add(2, entry(5, 2));
-    const sound = builder.seal(7).slice();
+    const intact = builder.seal(7).slice();
     for (let at = 0; at < blockBytes; at += 1) {
       if (at >= blockHeaderBytes && at < blockBytes - 2 * itemBytes) continue;
-      const block = sound.slice();
+      const block = intact.slice();
       block[at] = (block[at] ?? 0) ^ 0x10;
       expect(() => readBlockHeader(block)).toThrow('corrupt');
     }
     expect(() => readBlockHeader(new Uint8Array(blockBytes))).toThrow('corrupt');
-    expect(() => readBlockHeader(sound.subarray(1))).toThrow('corrupt');
+    expect(() => readBlockHeader(intact.subarray(1))).toThrow('corrupt');
   });
 
   it('marks the truncated entries of one partition only', () => {
@@ -131,7 +131,7 @@ describe('multi-block record', () => {
           bytes = 0;
         };
         lengths.forEach((length, index) => {
-          const one = sized(index + 1, length);
+          const one = entryOfSize(index + 1, length);
           if (!builder.fits(one)) check();
           builder.add(index, one);
           taken.push(asFound(index, one));
@@ -146,18 +146,18 @@ describe('multi-block record', () => {
   it('is used for entries too large for two to share a block', () => {
     const half = (blockBytes - blockHeaderBytes) / 2 - itemBytes;
     const builder = new BlockBuilder();
-    builder.add(1, sized(1, half));
-    expect([isLargeEntry(sized(2, half)), builder.fits(sized(2, half))]).toEqual([false, true]);
-    expect(isLargeEntry(sized(1, half + 1))).toBe(true);
+    builder.add(1, entryOfSize(1, half));
+    expect([isLargeEntry(entryOfSize(2, half)), builder.fits(entryOfSize(2, half))]).toEqual([false, true]);
+    expect(isLargeEntry(entryOfSize(1, half + 1))).toBe(true);
   });
 
   it('fills at most eight blocks, including the items', () => {
-    const room = 8 * (blockBytes - blockHeaderBytes) - 2 * itemBytes;
+    const capacity = 8 * (blockBytes - blockHeaderBytes) - 2 * itemBytes;
     const builder = new MultiBlockRecordBuilder();
-    builder.add(1, sized(1, room - 3_000));
-    expect(builder.fits(sized(2, 3_001))).toBe(false);
-    expect(builder.fits(sized(2, 3_000))).toBe(true);
-    builder.add(1, sized(2, 3_000));
+    builder.add(1, entryOfSize(1, capacity - 3_000));
+    expect(builder.fits(entryOfSize(2, 3_001))).toBe(false);
+    expect(builder.fits(entryOfSize(2, 3_000))).toBe(true);
+    builder.add(1, entryOfSize(2, 3_000));
     const blocks = builder.seal(3);
     expect(blocks).toHaveLength(8);
     expect(found(blocks)).toHaveLength(2);
@@ -166,9 +166,9 @@ describe('multi-block record', () => {
   it('holds only as many entries as there are items that fit in its first block', () => {
     const builder = new MultiBlockRecordBuilder();
     let count = 0;
-    for (; builder.fits(sized(count + 1, 80)); count += 1) builder.add(1, sized(count + 1, 80));
+    for (; builder.fits(entryOfSize(count + 1, 80)); count += 1) builder.add(1, entryOfSize(count + 1, 80));
     expect(count).toBe(96);
     expect(found(builder.seal(3))).toHaveLength(96);
-    expect(builder.fits(sized(1, 80))).toBe(true);
+    expect(builder.fits(entryOfSize(1, 80))).toBe(true);
   });
 });

@@ -6,14 +6,14 @@ import { LogFile } from '../../../node/storage/log/log-file.js';
 import { promise, sync } from './entries.js';
 
 export const identity = { clusterId: 'c', newStoreId: 'a1' };
-export const began: LogCommand[] = [promise(1, 5), sync(1, 5), promise(2, 5), sync(2, 5)];
+export const initialBoot: LogCommand[] = [promise(1, 5), sync(1, 5), promise(2, 5), sync(2, 5)];
 
 export function open(database: Database.Database): LogFile {
   return new LogFile(database, { ...identity, verify: true });
 }
 
 /** Returns the epoch and sequence number of every log entry of the partition. */
-export function held(log: LogFile, partition: number): [number, number][] {
+export function storedEntries(log: LogFile, partition: number): [number, number][] {
   const found: [number, number][] = [];
   const { baseSeq = 0 } = log.replica(partition) ?? {};
   for (;;) {
@@ -29,15 +29,15 @@ export function slotCount(database: Database.Database): number {
 }
 
 /** Compacts the whole log, then asserts that all slots are free and numbered without gaps. */
-export function expectAllFree(log: LogFile): void {
+export function expectAllSlotsFree(log: LogFile): void {
   log.commit([1, 2].map((partition) => ({ type: 'trim', partition, throughSeq: 1e9 })));
-  const newest = log.database.prepare('SELECT max(slot) FROM log').pluck().get();
-  expect([log.freeSlots, newest]).toEqual([slotCount(log.database), slotCount(log.database)]);
+  const latest = log.database.prepare('SELECT max(slot) FROM log').pluck().get();
+  expect([log.freeSlots, latest]).toEqual([slotCount(log.database), slotCount(log.database)]);
 }
 
-/** Reopens the log, verifies all checksums, and returns the partition's entries as `held` does. */
-export function heldAgain(database: Database.Database, partition: number): [number, number][] {
+/** Reopens the log, verifies all checksums, and returns the partition's entries as `storedEntries` does. */
+export function entriesAfterReopen(database: Database.Database, partition: number): [number, number][] {
   const log = open(database);
   expect([...log.corruptSeqs]).toEqual([]);
-  return held(log, partition);
+  return storedEntries(log, partition);
 }

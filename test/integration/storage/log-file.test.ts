@@ -7,7 +7,7 @@ import { fieldsChecksum } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
 import { applicationIds, migrate } from '../../../node/storage/schema-migration.js';
-import { append, bytesOf, entries, entry, promise, spoilEntry, sync } from './entries.js';
+import { append, bytesOf, entries, entry, promise, corruptEntry, sync } from './entries.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1' };
 
@@ -352,7 +352,7 @@ describe('LogFile', () => {
   it('verifies entries on open and reports the latest corrupt entry', () => {
     const database = new Database(':memory:');
     open(database).commit([...started, promise(2, 5), sync(2, 5, 0, entries(5, 1, 2))]);
-    spoilEntry(database, 1, 2);
+    corruptEntry(database, 1, 2);
     expect([...new LogFile(database, { ...identity, verify: true }).corruptSeqs]).toEqual([[1, 2]]);
     expect(() => open(database).read(1, 1, 1e9)).toThrow('corrupt');
   });

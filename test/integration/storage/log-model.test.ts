@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { entry } from './entries.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 /** Reference model of one partition's log: its promise and its entries, in a plain list. */
 interface ModelReplica {
@@ -149,24 +149,24 @@ function expectSame(log: LogFile, model: Model): void {
 }
 
 describe('LogFile against a model', () => {
-  let folder: string;
+  let directory: string;
   let files = 0;
   beforeAll(() => {
-    folder = newFolder('memory');
+    directory = createTempDirectory('memory');
   });
-  afterAll(() => removeFolder(folder));
+  afterAll(() => removeTempDirectory(directory));
 
   it("matches the model's results and contents after each transaction and after reopening", () => {
     const transaction = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 6 }),
       then: fc.constantFrom('continue', 'continue', 'reopen', 'reopen', 'disk full'),
     });
-    let refused = 0;
+    let rejected = 0;
     let taken = 0;
     fc.assert(
       fc.property(fc.array(transaction, { maxLength: 25 }), (transactions) => {
         files += 1;
-        const file = path.join(folder, `${files}.db`);
+        const file = path.join(directory, `${files}.db`);
         const options = { clusterId: 'c', newStoreId: 'a1' };
         let log = new LogFile(file, options);
         const model = new Model();
@@ -178,10 +178,10 @@ describe('LogFile against a model', () => {
             commands.push(command);
             expected.push(model.run(command) ? 'done' : 'refused');
           }
-          if (then === 'disk full') withoutRoom(log, commands);
+          if (then === 'disk full') withFullDisk(log, commands);
           const results = log.commit(commands).map(({ status }) => status);
           expect(results).toEqual(expected);
-          refused += expected.filter((status) => status === 'refused').length;
+          rejected += expected.filter((status) => status === 'refused').length;
           taken += expected.filter((status) => status === 'done').length;
           if (then === 'reopen') {
             const { freeSlots } = log;
@@ -198,12 +198,12 @@ describe('LogFile against a model', () => {
       }),
       { numRuns: 60 },
     );
-    expect(refused).toBeGreaterThan(50);
+    expect(rejected).toBeGreaterThan(50);
     expect(taken).toBeGreaterThan(200);
   });
 
   /** Commits the commands followed by an entry that does not fit. The whole transaction must roll back. */
-  function withoutRoom(log: LogFile, commands: LogCommand[]): void {
+  function withFullDisk(log: LogFile, commands: LogCommand[]): void {
     const pages = log.database.pragma('page_count', { simple: true }) as number;
     log.database.pragma(`max_page_count = ${pages + 20}`);
     const large = entry(9, 1, { value: 'x'.repeat(200_000) });

@@ -4,21 +4,29 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import type { OpenLocalStoreOptions } from '../../../node/storage/open-local-store.js';
 import { append, entries, entry, promise, sync } from './entries.js';
-import { crashImage, newFolder, open, read, removeFolder, submit, submitDone } from './temp-directory.js';
+import {
+  crashImage,
+  createTempDirectory,
+  open,
+  read,
+  removeTempDirectory,
+  submit,
+  submitDone,
+} from './temp-directory.js';
 import { commitStrategies } from './commit-strategies.js';
 
 describe.each(commitStrategies)('log adapter, committing %s', (where, commitStrategy) => {
-  let folder: string;
+  let directory: string;
   const others: string[] = [];
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
   });
   afterEach(() => {
-    for (const one of [folder, ...others.splice(0)]) removeFolder(one);
+    for (const one of [directory, ...others.splice(0)]) removeTempDirectory(one);
   });
 
   function openHere(changes: Partial<OpenLocalStoreOptions> = {}) {
-    return open(folder, { commitStrategy: commitStrategy(), ...changes });
+    return open(directory, { commitStrategy: commitStrategy(), ...changes });
   }
 
   function imageOf(source: string): string {
@@ -46,7 +54,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
     await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] }]);
-    const image = imageOf(folder);
+    const image = imageOf(directory);
     await store.close();
     const again = await open(image);
     expect(again.recovered.replicas[0]).toMatchObject({ commitSeq: 1, appliedSeq: 1 });
@@ -73,14 +81,14 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const all: ReturnType<typeof submit>[] = [];
-    const handIn = (...commands: Parameters<typeof submit>[1]) => all.push(submit(store, commands));
+    const submitCommand = (...commands: Parameters<typeof submit>[1]) => all.push(submit(store, commands));
     const nextTurn = () => new Promise((done) => setImmediate(done));
-    handIn(append(1, 5, entries(5, 1, 2)));
+    submitCommand(append(1, 5, entries(5, 1, 2)));
     await nextTurn();
-    handIn(append(1, 5, entries(5, 9, 9)));
-    handIn(append(1, 5, entries(5, 3, 3)), append(2, 5, entries(5, 1, 1)));
+    submitCommand(append(1, 5, entries(5, 9, 9)));
+    submitCommand(append(1, 5, entries(5, 3, 3)), append(2, 5, entries(5, 1, 1)));
     await nextTurn();
-    handIn(promise(2, 7), append(1, 5, entries(5, 4, 4)), promise(1, 4));
+    submitCommand(promise(2, 7), append(1, 5, entries(5, 4, 4)), promise(1, 4));
     const results = await Promise.all(all);
     expect(results.map((own) => own.map(({ status }) => status))).toEqual([
       ['done'],
@@ -102,7 +110,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
       await submitDone(store, [append(1, 5, batch)]);
       if (round % 100 === 99) await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: seq - 10 }]);
     }
-    const wal = new Database(path.join(folder, 'log.db'), { readonly: true });
+    const wal = new Database(path.join(directory, 'log.db'), { readonly: true });
     const kept = wal.prepare<[], number>('SELECT count(*) FROM log').pluck().get() ?? 0;
     wal.close();
     expect(kept).toBeLessThan(20_000 / 10);
@@ -114,7 +122,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
       seq - 1,
       seq,
     ]);
-    const { size } = statSync(path.join(folder, 'log.db-wal'));
+    const { size } = statSync(path.join(directory, 'log.db-wal'));
     // The 20,000 entries amount to about 4 MB of pages, and more with rewritten pages.
     expect(size).toBeLessThan(4 * 1024 * 1024);
     await store.close();
@@ -136,7 +144,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     for (let seq = 1; seq <= 9; seq += 1) {
       await submitDone(store, [append(1, 5, [entry(5, seq)])]);
-      const again = await open(imageOf(folder));
+      const again = await open(imageOf(directory));
       expect(again.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: seq }]);
       await again.close();
     }
@@ -147,12 +155,12 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 3))]);
     const seen: Promise<number[]>[] = [];
-    const look = () => seen.push(read(store, 1, 2).then((found) => found.map(({ seq }) => seq)));
-    look();
+    const poll = () => seen.push(read(store, 1, 2).then((found) => found.map(({ seq }) => seq)));
+    poll();
     store.log.submit([append(1, 5, entries(5, 4, 5))], () => undefined);
-    look();
+    poll();
     store.log.submit([{ type: 'trim', partition: 1, throughSeq: 3 }], () => undefined);
-    look();
+    poll();
     await submitDone(store, [append(1, 5, entries(5, 6, 6))]);
     const [first, second, third] = await Promise.all(seen);
     // The result may also include later entries that were durable by then.
@@ -166,14 +174,14 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
   it('commits queued commands before closing the file', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
-    const answered: string[] = [];
+    const responded: string[] = [];
     for (let seq = 1; seq <= 40; seq += 1) {
-      store.log.submit([append(1, 5, [entry(5, seq)])], ([result]) => answered.push(result?.status ?? ''));
+      store.log.submit([append(1, 5, [entry(5, seq)])], ([result]) => responded.push(result?.status ?? ''));
       if (seq % 10 === 0) await new Promise((done) => setImmediate(done));
     }
     await store.close();
-    expect(answered).toEqual(new Array(40).fill('done'));
-    const again = await open(folder);
+    expect(responded).toEqual(new Array(40).fill('done'));
+    const again = await open(directory);
     expect(again.recovered.replicas).toMatchObject([{ lastSeq: 40 }]);
     await again.close();
   });
@@ -182,17 +190,17 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     const failures: Error[] = [];
     const store = await openHere({ onFailure: (error) => failures.push(error) });
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 3))]);
-    const other = new Database(path.join(folder, 'log.db'));
+    const other = new Database(path.join(directory, 'log.db'));
     other.exec("CREATE TRIGGER broken BEFORE UPDATE ON log BEGIN SELECT RAISE(ABORT, 'broken'); END");
     other.close();
-    let answers = 0;
-    const hear = () => (answers += 1);
-    store.log.submit([append(1, 5, entries(5, 4, 4))], hear);
+    let responses = 0;
+    const receive = () => (responses += 1);
+    store.log.submit([append(1, 5, entries(5, 4, 4))], receive);
     while (failures.length === 0) await new Promise((done) => setTimeout(done, 5));
-    store.log.submit([append(1, 5, entries(5, 5, 5))], hear);
+    store.log.submit([append(1, 5, entries(5, 5, 5))], receive);
     await new Promise((done) => setTimeout(done, 50));
     expect(failures).toMatchObject([{ name: 'StorageError', message: expect.stringContaining('broken') }]);
-    expect(answers).toBe(0);
+    expect(responses).toBe(0);
     await store.close();
   });
 });

@@ -14,7 +14,7 @@ import { TableFile } from '../../../node/storage/table/table-file.js';
 import { tableMigrations } from '../../../node/storage/table/table-schema.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { append, entry, promise, sync } from './entries.js';
-import { newFolder, open, removeFolder } from './temp-directory.js';
+import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
 
@@ -43,14 +43,14 @@ function schemaOf(file: { database: Database.Database }): { number: unknown; has
 }
 
 describe('entry in a new data format', () => {
-  let folder: string;
+  let directory: string;
   let log: LogFile;
   let table: TableFile;
 
   /** Opens the files as the next release would. */
   function openLater(maxPages?: number): void {
     const bound = maxPages === undefined ? {} : { maxPages };
-    const paths = { log: path.join(folder, 'log.db'), table: path.join(folder, 'table.db') };
+    const paths = { log: path.join(directory, 'log.db'), table: path.join(directory, 'table.db') };
     log = new LogFile(paths.log, { ...identity, ...bound, migrations: later(logMigrations) });
     table = new TableFile(paths.table, { ...identity, ...bound, migrations: later(tableMigrations) });
   }
@@ -61,14 +61,14 @@ describe('entry in a new data format', () => {
   }
 
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
     openLater();
     log.commit([promise(1, 5), sync(1, 5), append(1, 5, [entry(5, 1)])]);
     table.apply([{ partition: 1, entries: [entry(5, 1)] }]);
   });
   afterEach(() => {
     enableAllRules();
-    removeFolder(folder);
+    removeTempDirectory(directory);
   });
 
   it('upgrades the schema and prevents rollback only when such an entry is written', () => {
@@ -83,15 +83,15 @@ describe('entry in a new data format', () => {
     table.apply([{ partition: 1, entries: [ofNextFormat(2)] }]);
     expect(schemaOf(table)).toEqual({ number: tableSchema + 1, hasTable: true });
     closeBoth();
-    expect(() => new TableFile(path.join(folder, 'table.db'), identity)).toThrow('newer release');
+    expect(() => new TableFile(path.join(directory, 'table.db'), identity)).toThrow('newer release');
   });
 
   it('makes the previous release reject the files without modifying them', async () => {
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
-    const content = () => ({ ...directoryDigests(folder), 'lock.db': '' });
+    const content = () => ({ ...directoryDigests(directory), 'lock.db': '' });
     const before = content();
-    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStoreError' });
+    await expect(open(directory)).rejects.toMatchObject({ name: 'ForeignStoreError' });
     expect(content()).toEqual(before);
   });
 
@@ -102,7 +102,7 @@ describe('entry in a new data format', () => {
     expect(table.apply([{ partition: 1, entries: [ofNextFormat(2)] }])).toBe('full');
     expect([schemaOf(log).number, schemaOf(table).number]).toEqual([logSchema, tableSchema]);
     closeBoth();
-    await (await open(folder)).close();
+    await (await open(directory)).close();
   });
 
   it('is treated as corruption by the previous release when `format-guard-before-entry` is disabled', async () => {
@@ -110,7 +110,7 @@ describe('entry in a new data format', () => {
     log.recordBoot();
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
-    const store = await open(folder);
+    const store = await open(directory);
     expect(store.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 0, lostLog: true }]);
     await store.close();
   });

@@ -11,19 +11,19 @@ import { TableScrub } from '../../../node/storage/table/table-scrub.js';
 import { unquarantine } from '../../../node/storage/unquarantine.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { entry } from './entries.js';
-import { newFolder, open, removeFolder } from './temp-directory.js';
+import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
 import { createOldStore, revertToReplyRows } from './older-schemas.js';
 
 const upgradePath = /predates data format 2.*Run release 0\.2\.0 until the data format is 2/;
 
 describe('a log', () => {
   const format1 = { schema: 3, ringFormat: 1, hasOwnerTables: true, isKilled: true };
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
   it.each([
     format1,
@@ -31,39 +31,39 @@ describe('a log', () => {
     { ...format1, ringFormat: null, hasOwnerTables: false },
     { ...format1, schema: 2, ringFormat: null },
   ])('that predates data format 2 is neither opened nor quarantined: %j', async (state) => {
-    await createOldStore(folder, state);
-    const before = directoryDigests(folder);
-    await expect(open(folder)).rejects.toThrow(upgradePath);
-    expect(() => quarantineLocalStore(folder, 'c', 'a')).toThrow(upgradePath);
-    expect(directoryDigests(folder)).toEqual(before);
+    await createOldStore(directory, state);
+    const before = directoryDigests(directory);
+    await expect(open(directory)).rejects.toThrow(upgradePath);
+    expect(() => quarantineLocalStore(directory, 'c', 'a')).toThrow(upgradePath);
+    expect(directoryDigests(directory)).toEqual(before);
   });
 
   it('that predates data format 2 is not treated as corrupt when its table is missing', async () => {
-    await createOldStore(folder, format1);
-    rmSync(path.join(folder, 'table.db'));
-    await expect(open(folder)).rejects.toMatchObject({ name: 'ForeignStoreError' });
+    await createOldStore(directory, format1);
+    rmSync(path.join(directory, 'table.db'));
+    await expect(open(directory)).rejects.toMatchObject({ name: 'ForeignStoreError' });
   });
 
   it('that predates data format 2 is not restored from quarantine', async () => {
-    await createOldStore(folder, { ...format1, isKilled: false });
+    await createOldStore(directory, { ...format1, isKilled: false });
     for (const name of ['log.db', 'table.db'] as const)
-      renameSync(path.join(folder, name), path.join(folder, `${name}.disowned-1`));
-    await (await open(folder)).close();
-    const before = directoryDigests(folder);
-    expect(() => unquarantine(folder, 1)).toThrow(
-      `${quarantinedFilePath(folder, 'log.db', 1)} predates data format 2`,
+      renameSync(path.join(directory, name), path.join(directory, `${name}.disowned-1`));
+    await (await open(directory)).close();
+    const before = directoryDigests(directory);
+    expect(() => unquarantine(directory, 1)).toThrow(
+      `${quarantinedFilePath(directory, 'log.db', 1)} predates data format 2`,
     );
-    expect(directoryDigests(folder)).toEqual(before);
+    expect(directoryDigests(directory)).toEqual(before);
   });
 
   it('that received entries of format 2 before the ring that enables them is rejected', async () => {
-    await createOldStore(folder, { ...format1, schema: 4 });
-    await expect(open(folder)).rejects.toThrow(upgradePath);
+    await createOldStore(directory, { ...format1, schema: 4 });
+    await expect(open(directory)).rejects.toThrow(upgradePath);
   });
 
   it('that release 0.2.0 created or restored, and that has no ring yet, is opened', async () => {
-    await createOldStore(folder, { ...format1, ringFormat: null });
-    const store = await open(folder);
+    await createOldStore(directory, { ...format1, ringFormat: null });
+    const store = await open(directory);
     expect(store.recovered).toMatchObject({ storeId: 'a1', bootCount: 2 });
     await store.close();
   });

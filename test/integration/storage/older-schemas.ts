@@ -7,8 +7,8 @@ import { LogFile } from '../../../node/storage/log/log-file.js';
 import { encodeStoreRow } from '../../../node/storage/log/log-columns.js';
 import { parseBlock } from '../../../node/storage/table/idempotency-blocks.js';
 import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
-import { ringOf } from '../../support/ring-builder.js';
-import { crashImage, newFolder, open, removeFolder } from './temp-directory.js';
+import { buildRing } from '../../support/ring-builder.js';
+import { crashImage, createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
 
 export interface OldLog {
   schema: number;
@@ -21,26 +21,26 @@ export interface OldLog {
 
 /** Creates a local store of cluster `c` in `target`, with a log in the given state. */
 export async function createOldStore(target: string, state: OldLog): Promise<void> {
-  const folder = newFolder();
-  await (await open(folder)).close();
-  const log = new LogFile(path.join(folder, 'log.db'), { clusterId: 'c', newStoreId: '' });
+  const directory = createTempDirectory();
+  await (await open(directory)).close();
+  const log = new LogFile(path.join(directory, 'log.db'), { clusterId: 'c', newStoreId: '' });
   const { database } = log;
   database.pragma(`user_version = ${state.schema}`);
   database.pragma('wal_checkpoint(TRUNCATE)');
   if (!state.hasOwnerTables) database.exec('DROP TABLE owner; DROP TABLE runs');
   if (state.ringFormat !== null) {
-    const ring = encodeRing({ ...ringOf(1, 1, 'a'), formatVersion: state.ringFormat });
+    const ring = encodeRing({ ...buildRing(1, 1, 'a'), formatVersion: state.ringFormat });
     const columns = encodeStoreRow({ ...log.store, ringVersion: 1, ring });
     database.prepare('REPLACE INTO store VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?)').run(...columns);
   }
   if (!state.isKilled) log.close();
-  const image = crashImage(folder);
+  const image = crashImage(directory);
   if (state.isKilled) {
-    cpSync(path.join(folder, 'log.db-shm'), path.join(image, 'log.db-shm'));
+    cpSync(path.join(directory, 'log.db-shm'), path.join(image, 'log.db-shm'));
     log.close();
   }
   cpSync(image, target, { recursive: true });
-  for (const temporary of [folder, image]) removeFolder(temporary);
+  for (const temporary of [directory, image]) removeTempDirectory(temporary);
 }
 
 type Block = [partition: number, lastSeq: number, replies: string, checksum: number, slot: number];

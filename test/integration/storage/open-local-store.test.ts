@@ -4,15 +4,15 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { quarantineLocalStore, type LocalStore } from '../../../node/storage/open-local-store.js';
-import { append, bytesOf, entries, entry, promise, spoilEntry, sync, textOf } from './entries.js';
+import { append, bytesOf, entries, entry, promise, corruptEntry, sync, textOf } from './entries.js';
 import {
   apply,
   checkpoint,
   crashImage,
   open,
-  newFolder,
+  createTempDirectory,
   read,
-  removeFolder,
+  removeTempDirectory,
   submitDone,
 } from './temp-directory.js';
 
@@ -23,13 +23,13 @@ function valueOf(store: LocalStore, partition: number, key: string): string | nu
 }
 
 describe('openStore', () => {
-  let folder: string;
+  let directory: string;
   const others: string[] = [];
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
   });
   afterEach(() => {
-    for (const one of [folder, ...others.splice(0)]) removeFolder(one);
+    for (const one of [directory, ...others.splice(0)]) removeTempDirectory(one);
   });
 
   function imageOf(source: string): string {
@@ -49,7 +49,7 @@ describe('openStore', () => {
   }
 
   it('creates a local store, and increments its boot count when it is reopened', async () => {
-    const first = await open(folder);
+    const first = await open(directory);
     expect(first.recovered).toMatchObject({
       storeId: 'a1',
       bootCount: 1,
@@ -58,15 +58,15 @@ describe('openStore', () => {
       replicas: [],
     });
     await first.close();
-    const second = await open(folder, { newStoreId: 'b2' });
+    const second = await open(directory, { newStoreId: 'b2' });
     expect(second.recovered).toMatchObject({ storeId: 'a1', bootCount: 2 });
     await second.close();
   });
 
   it('opens without data loss while other connections read its files', async () => {
-    const store = await open(folder);
+    const store = await open(directory);
     await fill(store);
-    const image = imageOf(folder);
+    const image = imageOf(directory);
     await store.close();
     const readers = ['log.db', 'table.db'].map((name) => new Database(path.join(image, name)));
     for (const reader of readers) reader.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
@@ -81,25 +81,25 @@ describe('openStore', () => {
   });
 
   it('follows a symlink to a log on another disk', async () => {
-    await (await open(folder)).close();
-    const disk = newFolder();
+    await (await open(directory)).close();
+    const disk = createTempDirectory();
     others.push(disk);
-    renameSync(path.join(folder, 'log.db'), path.join(disk, 'log.db'));
-    symlinkSync(path.join(disk, 'log.db'), path.join(folder, 'log.db'));
-    const store = await open(folder);
+    renameSync(path.join(directory, 'log.db'), path.join(disk, 'log.db'));
+    symlinkSync(path.join(disk, 'log.db'), path.join(directory, 'log.db'));
+    const store = await open(directory);
     await submitDone(store, [promise(1, 5)]);
     await store.close();
-    const again = await open(folder);
+    const again = await open(directory);
     expect(again.recovered.replicas).toMatchObject([{ partition: 1, promisedEpoch: 5 }]);
     await again.close();
   });
 
   it.each(['closed', 'crashed'])('recovers all data and rolls the table forward after it %s', async (how) => {
-    const store = await open(folder);
+    const store = await open(directory);
     await fill(store);
-    const image = imageOf(folder);
+    const image = imageOf(directory);
     await store.close();
-    const again = await open(how === 'closed' ? folder : image);
+    const again = await open(how === 'closed' ? directory : image);
     expect(again.recovered.replicas).toMatchObject([
       {
         partition: 1,
@@ -121,47 +121,49 @@ describe('openStore', () => {
   });
 
   it('allows repeated and concurrent calls to close', async () => {
-    const store = await open(folder);
+    const store = await open(directory);
     await Promise.all([store.close(), store.close()]);
     await store.close();
-    const again = await open(folder);
+    const again = await open(directory);
     expect(again.recovered.bootCount).toBe(2);
     await again.close();
   });
 
   it('allows only one process to open the data directory', async () => {
-    const store = await open(folder);
-    await expect(open(folder)).rejects.toMatchObject({ name: 'DataDirectoryLockedError' });
-    expect(() => quarantineLocalStore(folder, 'c', '')).toThrow('in use');
+    const store = await open(directory);
+    await expect(open(directory)).rejects.toMatchObject({ name: 'DataDirectoryLockedError' });
+    expect(() => quarantineLocalStore(directory, 'c', '')).toThrow('in use');
     await store.close();
-    await (await open(folder)).close();
+    await (await open(directory)).close();
   });
 
   it('rejects the files of another cluster', async () => {
-    await (await open(folder)).close();
-    await expect(open(folder, { clusterId: 'other' })).rejects.toMatchObject({ name: 'ForeignStoreError' });
-    await (await open(folder)).close();
+    await (await open(directory)).close();
+    await expect(open(directory, { clusterId: 'other' })).rejects.toMatchObject({
+      name: 'ForeignStoreError',
+    });
+    await (await open(directory)).close();
   });
 
   it.each(['log.db', 'table.db'])(
     'reports data loss when %s is missing, until the local store is quarantined',
     async (name) => {
-      const store = await open(folder);
+      const store = await open(directory);
       await fill(store);
       await store.close();
-      rmSync(path.join(folder, name));
-      await expect(open(folder, { newStoreId: 'b2' })).rejects.toMatchObject({ name: 'DataLossError' });
-      expect(quarantineLocalStore(folder, 'c', '')).toHaveLength(1);
-      const fresh = await open(folder, { newStoreId: 'b2' });
+      rmSync(path.join(directory, name));
+      await expect(open(directory, { newStoreId: 'b2' })).rejects.toMatchObject({ name: 'DataLossError' });
+      expect(quarantineLocalStore(directory, 'c', '')).toHaveLength(1);
+      const fresh = await open(directory, { newStoreId: 'b2' });
       expect(fresh.recovered).toMatchObject({ storeId: 'b2', bootCount: 1, replicas: [] });
       await fresh.close();
     },
   );
 
   it('does not create a local store next to the leftover WAL files of another', async () => {
-    const store = await open(folder);
+    const store = await open(directory);
     await fill(store);
-    const image = imageOf(folder);
+    const image = imageOf(directory);
     await store.close();
     for (const name of ['log.db', 'table.db']) rmSync(path.join(image, name));
     await expect(open(image, { newStoreId: 'b2' })).rejects.toThrow('its write-ahead log exists');
@@ -174,47 +176,47 @@ describe('openStore', () => {
 
   it('keeps every quarantined local store', async () => {
     for (const newStoreId of ['a1', 'b2', 'c3']) {
-      await (await open(folder, { newStoreId })).close();
-      quarantineLocalStore(folder, 'c', '');
+      await (await open(directory, { newStoreId })).close();
+      quarantineLocalStore(directory, 'c', '');
     }
     for (const number of [1, 2, 3]) {
-      expect(existsSync(path.join(folder, `log.db.disowned-${number}`))).toBe(true);
-      expect(existsSync(path.join(folder, `table.db.disowned-${number}`))).toBe(true);
+      expect(existsSync(path.join(directory, `log.db.disowned-${number}`))).toBe(true);
+      expect(existsSync(path.join(directory, `table.db.disowned-${number}`))).toBe(true);
     }
   });
 
   it('reports data loss when one file is stale or belongs to another local store', async () => {
-    const store = await open(folder);
+    const store = await open(directory);
     await fill(store);
-    const older = imageOf(folder);
+    const older = imageOf(directory);
     await submitDone(store, [append(1, 5, entries(5, 6, 9))]);
     await apply(store, 1, entries(5, 3, 9));
     await checkpoint(store);
     await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: 8 }]);
     await store.close();
 
-    const stranger = newFolder();
-    others.push(stranger);
-    await (await open(stranger, { newStoreId: 'x9' })).close();
+    const otherDirectory = createTempDirectory();
+    others.push(otherDirectory);
+    await (await open(otherDirectory, { newStoreId: 'x9' })).close();
     for (const [name, source] of [
-      ['table.db', stranger],
+      ['table.db', otherDirectory],
       ['table.db', older],
       ['log.db', older],
     ] as const) {
-      const mixed = imageOf(folder);
+      const mixed = imageOf(directory);
       rmSync(path.join(mixed, `${name}-wal`), { force: true });
       cpSync(path.join(source, name), path.join(mixed, name));
       const wal = path.join(source, `${name}-wal`);
       if (existsSync(wal)) cpSync(wal, path.join(mixed, `${name}-wal`));
       await expect(open(mixed)).rejects.toMatchObject({ name: 'DataLossError' });
     }
-    await (await open(folder)).close();
+    await (await open(directory)).close();
   });
 
   it('recreates a local store whose creation was interrupted', async () => {
-    await (await open(folder)).close();
-    renameSync(path.join(folder, 'log.db'), path.join(folder, 'log.db.new'));
-    const store = await open(folder, { newStoreId: 'b2' });
+    await (await open(directory)).close();
+    renameSync(path.join(directory, 'log.db'), path.join(directory, 'log.db.new'));
+    const store = await open(directory, { newStoreId: 'b2' });
     expect(store.recovered).toMatchObject({ storeId: 'b2', bootCount: 1 });
     await store.close();
   });
@@ -222,8 +224,8 @@ describe('openStore', () => {
   it.each([
     ['before the log switched', false, 'old-1'],
     ['after the log switched', true, 'new-1'],
-  ])('installs or discards a fully staged snapshot after a crash %s', async (_when, switched, expected) => {
-    const source = await open(folder);
+  ])('installs or discards a fully staged snapshot after a crash %s', async (_title, switched, expected) => {
+    const source = await open(directory);
     await submitDone(source, [promise(1, 5), sync(1, 5, 0, [entry(5, 1, { key: 'new-1' })])]);
     await apply(source, 1, [entry(5, 1, { key: 'new-1' })]);
     const copy = await new Promise<{ handle: number; atSeq: number }>((done) =>
@@ -235,7 +237,7 @@ describe('openStore', () => {
     source.table.closeSnapshot(copy.handle);
     await source.close();
 
-    const target = newFolder();
+    const target = createTempDirectory();
     others.push(target);
     const store = await open(target, { newStoreId: 'b2' });
     await submitDone(store, [promise(1, 4), sync(1, 4, 0, [entry(4, 1, { key: 'old-1' })])]);
@@ -266,10 +268,13 @@ describe('openStore', () => {
 
   it('reports table corruption found by the scrub', async () => {
     const found: (number | null)[] = [];
-    const store = await open(folder, { scrubRowsPerSecond: 10_000, onCorruption: (one) => found.push(one) });
+    const store = await open(directory, {
+      scrubRowsPerSecond: 10_000,
+      onCorruption: (one) => found.push(one),
+    });
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 9))]);
     await apply(store, 1, entries(5, 1, 9));
-    const other = new Database(path.join(folder, 'table.db'));
+    const other = new Database(path.join(directory, 'table.db'));
     other.prepare("UPDATE rows SET value = x'00' WHERE seq = 4").run();
     other.close();
     while (found.length === 0) await new Promise((done) => setTimeout(done, 20));
@@ -281,13 +286,13 @@ describe('openStore', () => {
 
   it('fails on log corruption, and discards the replica or its corrupt entries on restart', async () => {
     const failures: Error[] = [];
-    const store = await open(folder, { onFailure: (error) => failures.push(error) });
+    const store = await open(directory, { onFailure: (error) => failures.push(error) });
     await fill(store);
     await submitDone(store, [promise(3, 5), sync(3, 5, 0, entries(5, 1, 2))]);
     await apply(store, 3, entries(5, 1, 2));
-    const other = new Database(path.join(folder, 'log.db'));
-    spoilEntry(other, 1, 4);
-    spoilEntry(other, 3, 1);
+    const other = new Database(path.join(directory, 'log.db'));
+    corruptEntry(other, 1, 4);
+    corruptEntry(other, 3, 1);
     other.close();
     void read(store, 1, 1);
     while (failures.length === 0) await new Promise((done) => setTimeout(done, 20));
@@ -297,7 +302,7 @@ describe('openStore', () => {
     });
     await store.close();
 
-    const again = await open(folder);
+    const again = await open(directory);
     expect(again.recovered.replicas).toMatchObject([
       { partition: 1, lostLog: true, promisedEpoch: 5, syncedEpoch: 0, lastSeq: 0, appliedSeq: 0 },
       { partition: 2, lostLog: false },
@@ -308,12 +313,12 @@ describe('openStore', () => {
   });
 
   it('keeps the rows of a replica with a corrupt log until a snapshot replaces them', async () => {
-    const store = await open(folder);
+    const store = await open(directory);
     await fill(store);
-    const image = imageOf(folder);
+    const image = imageOf(directory);
     await store.close();
     const log = new Database(path.join(image, 'log.db'));
-    spoilEntry(log, 1, 4);
+    corruptEntry(log, 1, 4);
     log.close();
     const emptied = { partition: 1, lostLog: true, syncedEpoch: 0, lastSeq: 0, leftSeq: 2 };
     for (let start = 1; start <= 2; start += 1) {
@@ -336,19 +341,19 @@ describe('openStore', () => {
   });
 
   it('lets another process query its files with SQLite while it is open', async () => {
-    const store = await open(folder);
+    const store = await open(directory);
     await fill(store);
-    const ask = (file: string, sql: string) => {
+    const query = (file: string, sql: string) => {
       const program = `const D = require('better-sqlite3');
         console.log(JSON.stringify(new D(process.argv[1], { readonly: true }).prepare(process.argv[2]).all()))`;
       return JSON.parse(
-        execFileSync(process.execPath, ['-e', program, path.join(folder, file), sql]).toString(),
+        execFileSync(process.execPath, ['-e', program, path.join(directory, file), sql]).toString(),
       ) as unknown;
     };
-    expect(ask('log.db', 'SELECT partition, seq, key, value FROM entries WHERE seq = 5')).toEqual([
+    expect(query('log.db', 'SELECT partition, seq, key, value FROM entries WHERE seq = 5')).toEqual([
       { partition: 1, seq: 5, key: 'key-5', value: 'value-5' },
     ]);
-    expect(ask('table.db', 'SELECT key, value FROM entries')).toEqual([
+    expect(query('table.db', 'SELECT key, value FROM entries')).toEqual([
       { key: 'key-1', value: 'value-1' },
       { key: 'key-2', value: 'value-2' },
     ]);

@@ -9,8 +9,8 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { expectAll, program, type Acks } from './crash-assertions.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { expectAcknowledgedWrites, writerProgram, type Acks } from './crash-assertions.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 const diskBytes = 96 * 1024 * 1024;
 const cuts = 4;
@@ -30,19 +30,19 @@ function makeDisk(image: string): void {
 /**
  * Mounts the image with a 60-second journal commit interval, so that only explicit syncs commit the journal.
  */
-function mount(image: string, folder: string): void {
-  mkdirSync(folder, { recursive: true });
-  run('mount', '-o', 'loop,commit=60', image, folder);
+function mount(image: string, directory: string): void {
+  mkdirSync(directory, { recursive: true });
+  run('mount', '-o', 'loop,commit=60', image, directory);
 }
 
 describe('power loss', () => {
-  let folder: string;
+  let directory: string;
   let writer: ChildProcess | null = null;
   const mounted: string[] = [];
-  const inFolder = (name: string) => path.join(folder, name);
+  const inDirectory = (name: string) => path.join(directory, name);
   const attach = (name: string) => {
-    mount(inFolder(`${name}.img`), inFolder(name));
-    mounted.push(inFolder(name));
+    mount(inDirectory(`${name}.img`), inDirectory(name));
+    mounted.push(inDirectory(name));
   };
   /**
    * Creates and mounts a disk image. Returns false on failure: this requires root, and some containers forbid
@@ -50,7 +50,7 @@ describe('power loss', () => {
    */
   const attachNew = (name: string) => {
     try {
-      makeDisk(inFolder(`${name}.img`));
+      makeDisk(inDirectory(`${name}.img`));
       attach(name);
       return true;
     } catch {
@@ -58,7 +58,7 @@ describe('power loss', () => {
     }
   };
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
   });
   afterEach(async () => {
     if (writer?.exitCode === null && writer.signalCode === null) {
@@ -66,16 +66,16 @@ describe('power loss', () => {
       await once(writer, 'exit');
     }
     for (const each of mounted.splice(0)) run('umount', each);
-    removeFolder(folder);
+    removeTempDirectory(directory);
   });
 
   it('loses no acknowledged write', async () => {
     const isDisk = attachNew('live');
     const cut = (name: string) => {
-      if (isDisk) run('cp', '--sparse=always', inFolder('live.img'), inFolder(`${name}.img`));
-      else cpSync(inFolder('live'), inFolder(name), { recursive: true });
+      if (isDisk) run('cp', '--sparse=always', inDirectory('live.img'), inDirectory(`${name}.img`));
+      else cpSync(inDirectory('live'), inDirectory(name), { recursive: true });
     };
-    const child = spawn(process.execPath, [program, 'write', inFolder('live/data')], {
+    const child = spawn(process.execPath, [writerProgram, 'write', inDirectory('live/data')], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     writer = child;
@@ -88,7 +88,7 @@ describe('power loss', () => {
       acks.set(Number(partition), Number(seq));
       count += 1;
       if (count % acksBetween !== 0) continue;
-      writeFileSync(inFolder(`live/unsynced-${atCut.length}`), 'to be lost');
+      writeFileSync(inDirectory(`live/unsynced-${atCut.length}`), 'to be lost');
       child.kill('SIGSTOP');
       cut(`cut-${atCut.length}`);
       atCut.push(new Map(acks));
@@ -100,10 +100,10 @@ describe('power loss', () => {
       if (isDisk) {
         attach(`cut-${index}`);
         // The test is only meaningful if the copy lacks unsynced data.
-        const unsynced = inFolder(`cut-${index}/unsynced-${index}`);
+        const unsynced = inDirectory(`cut-${index}/unsynced-${index}`);
         expect(existsSync(unsynced) && statSync(unsynced).size > 0).toBe(false);
       }
-      await expectAll(inFolder(`cut-${index}/data`), known);
+      await expectAcknowledgedWrites(inDirectory(`cut-${index}/data`), known);
     }
   }, 120_000);
 });

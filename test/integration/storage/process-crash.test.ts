@@ -4,16 +4,18 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { expectAll, program, type Acks } from './crash-assertions.js';
-import { newFolder, open, removeFolder } from './temp-directory.js';
+import { expectAcknowledgedWrites, writerProgram, type Acks } from './crash-assertions.js';
+import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
 import { itWith } from '../../support/conditional-tests.js';
 
 /**
  * Starts the writer and kills it `killAfterMs` after its first acknowledgment, or after its start if the
  * value is negative. Returns the number of acknowledgments.
  */
-async function writeAndKill(folder: string, killAfterMs: number, acks: Acks): Promise<number> {
-  const child = spawn(process.execPath, [program, 'write', folder], { stdio: ['ignore', 'pipe', 'inherit'] });
+async function writeAndKill(directory: string, killAfterMs: number, acks: Acks): Promise<number> {
+  const child = spawn(process.execPath, [writerProgram, 'write', directory], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const ended = once(child, 'exit');
   const kill = () => child.kill('SIGKILL');
   if (killAfterMs < 0) setTimeout(kill, -killAfterMs);
@@ -54,44 +56,44 @@ function syncsBetween(trace: string, from: string, to: string): number {
 }
 
 describe('writer process', () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
   it('loses no acknowledged write when killed at a dozen different times', async () => {
     const acks: Acks = new Map();
     let acknowledged = 0;
     for (const killAfterMs of [40, 5, 150, -120, 1, 300, -250, 20, 80, -400, 220, 60]) {
-      acknowledged += await writeAndKill(folder, killAfterMs, acks);
-      await expectAll(folder, acks);
+      acknowledged += await writeAndKill(directory, killAfterMs, acks);
+      await expectAcknowledgedWrites(directory, acks);
     }
     expect(acknowledged).toBeGreaterThan(50);
   }, 180_000);
 
   it('exits on a write error, and recovers all acknowledged writes', async () => {
-    await (await open(folder)).close();
+    await (await open(directory)).close();
     // Writes beyond 600 blocks of 512 bytes fail, which simulates a failing disk.
     const script = 'trap "" XFSZ; ulimit -f 600; exec "$0" "$@"';
-    const command = ['-c', script, process.execPath, program, 'write', folder];
+    const command = ['-c', script, process.execPath, writerProgram, 'write', directory];
     const acks: Acks = new Map();
     expect(await writeUntilBroken('/bin/sh', command, acks)).toMatch(/^failed .*SQLITE_IOERR/);
     expect(Math.max(...acks.values())).toBeGreaterThan(20);
-    await expectAll(folder, acks);
+    await expectAcknowledgedWrites(directory, acks);
   }, 60_000);
 
   itWith('strace')(
     'exits on a sync error without acknowledging the affected writes',
     async () => {
-      await (await open(folder)).close();
+      await (await open(directory)).close();
       // Skips the first syncs, which occur during startup.
       const fault = ['-f', '-q', '-o', '/dev/null', '-e', 'inject=fdatasync:error=EIO:when=60+'];
-      const command = [...fault, process.execPath, program, 'write', folder];
+      const command = [...fault, process.execPath, writerProgram, 'write', directory];
       const acks: Acks = new Map();
       expect(await writeUntilBroken('strace', command, acks)).toMatch(/^failed commit: EIO/);
       expect(acks.size).toBeGreaterThan(0);
-      await expectAll(folder, acks);
+      await expectAcknowledgedWrites(directory, acks);
     },
     60_000,
   );
@@ -99,10 +101,10 @@ describe('writer process', () => {
   itWith('strace')(
     'syncs once per commit, and groups concurrent writes into one commit',
     () => {
-      const trace = path.join(folder, 'trace');
-      const data = path.join(folder, 'data');
+      const trace = path.join(directory, 'trace');
+      const data = path.join(directory, 'data');
       const calls = 'trace=fsync,fdatasync,access,faccessat,faccessat2,stat,statx,newfstatat';
-      const command = ['-f', '-y', '-e', calls, '-o', trace, process.execPath, program, 'count', data];
+      const command = ['-f', '-y', '-e', calls, '-o', trace, process.execPath, writerProgram, 'count', data];
       const output = execFileSync('strace', command).toString();
       const commits = new Map(
         output

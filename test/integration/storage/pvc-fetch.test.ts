@@ -15,14 +15,14 @@ import { PvcTarget, inheritedClusterKeys } from '../../../backup/targets/pvc-tar
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { generateClusterKey } from '../../../platform/stream/cluster-keys.js';
 import { textOf } from './entries.js';
-import { LoggedTable } from './log-archive-harness.js';
+import { LogArchiveHarness } from './log-archive-harness.js';
 
 const server = path.resolve(import.meta.dirname, '../../../node/backup/claim-program.js');
 
 it('copies a backup from a PVC to a directory', async () => {
-  const logged = new LoggedTable(1e6);
+  const logged = new LogArchiveHarness(1e6);
   const { source } = logged;
-  const keyFile = path.join(source.folder, 'cluster.key');
+  const keyFile = path.join(source.directory, 'cluster.key');
   writeFileSync(keyFile, generateClusterKey());
   const env = { ...process.env, KVORUM_CLUSTER_KEY_FILE: keyFile };
   const listening = ['--host', '127.0.0.1', '--port', '0', '--log-format', 'json'];
@@ -38,11 +38,15 @@ it('copies a backup from a PVC to a directory', async () => {
     const [line] = (await once(createInterface(volume.stdout), 'line')) as [string];
     const { port } = JSON.parse(line) as { port: number };
     const claim = { name: 'nightly', folder: '/', host: '127.0.0.1', port };
-    const copy = path.join(source.folder, 'copy');
-    const backup = path.basename(source.backupFolder);
+    const copy = path.join(source.directory, 'copy');
+    const backup = path.basename(source.backupDirectory);
     const catalog = await BackupCatalog.open(new PvcTarget(claim, inheritedClusterKeys(env)));
     await copyRecoveryPoint(catalog, { store: 'c', backup }, new DirectoryTarget(copy));
-    const reader = await BackupReader.open(new DirectoryTarget(copy), source.backupFolder, source.folder);
+    const reader = await BackupReader.open(
+      new DirectoryTarget(copy),
+      source.backupDirectory,
+      source.directory,
+    );
     const restored = await reader.partition(0);
     expect([...restored.rows()].map(({ key }) => textOf(key))).toEqual(['users/42', 'users/43']);
     restored.close();

@@ -10,24 +10,24 @@ import {
   unquarantine,
   runPendingUnquarantine,
 } from '../../../node/storage/unquarantine.js';
-import { newFolder, open, removeFolder } from './temp-directory.js';
+import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
 
-let folder = '';
+let directory = '';
 beforeEach(() => {
-  folder = newFolder('memory');
+  directory = createTempDirectory('memory');
 });
-afterEach(() => removeFolder(folder));
+afterEach(() => removeTempDirectory(directory));
 
 /** Creates local stores for worker `w` and quarantines all but the last. */
 async function fill(...storeIds: string[]): Promise<void> {
   for (const [index, newStoreId] of storeIds.entries()) {
-    if (index > 0) quarantineLocalStore(folder, 'c', 'w');
-    await (await open(folder, { newStoreId, boot: { worker: 'w', runId: `run-${newStoreId}` } })).close();
+    if (index > 0) quarantineLocalStore(directory, 'c', 'w');
+    await (await open(directory, { newStoreId, boot: { worker: 'w', runId: `run-${newStoreId}` } })).close();
   }
 }
 
 async function present(): Promise<string> {
-  const store = await open(folder, { newStoreId: 'new' });
+  const store = await open(directory, { newStoreId: 'new' });
   await store.close();
   return store.recovered.storeId;
 }
@@ -35,8 +35,8 @@ async function present(): Promise<string> {
 describe('quarantined local stores', () => {
   it('are listed oldest first, with their size and whether they are retained', async () => {
     await fill('a1', 'b2');
-    quarantineLocalStore(folder, 'c', 'w', 'kept');
-    const found = await listQuarantinedStores(folder);
+    quarantineLocalStore(directory, 'c', 'w', 'kept');
+    const found = await listQuarantinedStores(directory);
     expect(found.map(({ number, isRetained: isKept }) => [number, isKept])).toEqual([
       [1, false],
       [2, true],
@@ -46,25 +46,25 @@ describe('quarantined local stores', () => {
 
   it('are deleted by number, unless they are retained', async () => {
     await fill('a1', 'b2', 'c3');
-    quarantineLocalStore(folder, 'c', 'w', 'kept');
-    await deleteQuarantinedStore(folder, 1);
-    await deleteQuarantinedStore(folder, 3);
-    expect((await listQuarantinedStores(folder)).map(({ number }) => number)).toEqual([2, 3]);
+    quarantineLocalStore(directory, 'c', 'w', 'kept');
+    await deleteQuarantinedStore(directory, 1);
+    await deleteQuarantinedStore(directory, 3);
+    expect((await listQuarantinedStores(directory)).map(({ number }) => number)).toEqual([2, 3]);
   });
 
   it('are numbered above all existing ones, so that the latest has the highest number', async () => {
     await fill('a1', 'b2', 'c3');
-    await deleteQuarantinedStore(folder, 1);
-    quarantineLocalStore(folder, 'c', 'w');
-    expect((await listQuarantinedStores(folder)).map(({ number }) => number)).toEqual([2, 3]);
+    await deleteQuarantinedStore(directory, 1);
+    quarantineLocalStore(directory, 'c', 'w');
+    expect((await listQuarantinedStores(directory)).map(({ number }) => number)).toEqual([2, 3]);
   });
 });
 
 describe('crash between the two file renames', () => {
   /** Simulates a crash after only the first file of a local store was renamed. */
   function interrupt(from: string, to: string, note: string): void {
-    renameSync(path.join(folder, from), path.join(folder, to));
-    writeFileSync(path.join(folder, note), '');
+    renameSync(path.join(directory, from), path.join(directory, to));
+    writeFileSync(path.join(directory, note), '');
   }
 
   it('completes the quarantine, so that no part of a retained store becomes deletable', async () => {
@@ -72,118 +72,118 @@ describe('crash between the two file renames', () => {
     interrupt('log.db', 'log.db.kept-2', 'put-aside-kept-2');
     expect(await present()).toBe('new');
     expect(
-      (await listQuarantinedStores(folder)).map(({ number, isRetained: isKept }) => [number, isKept]),
+      (await listQuarantinedStores(directory)).map(({ number, isRetained: isKept }) => [number, isKept]),
     ).toEqual([
       [1, false],
       [2, true],
     ]);
-    expect(unquarantine(folder, 2)).toMatchObject({ number: 2 });
+    expect(unquarantine(directory, 2)).toMatchObject({ number: 2 });
     expect(await present()).toBe('b2');
   });
 
   it('ignores the marker file if no file was renamed', async () => {
     await fill('a1');
-    writeFileSync(path.join(folder, 'put-aside-kept-1'), '');
+    writeFileSync(path.join(directory, 'put-aside-kept-1'), '');
     expect(await present()).toBe('a1');
-    expect(quarantineLocalStore(folder, 'c', 'w').map((file) => path.basename(file))).toEqual([
+    expect(quarantineLocalStore(directory, 'c', 'w').map((file) => path.basename(file))).toEqual([
       'log.db.disowned-1',
       'table.db.disowned-1',
     ]);
-    expect(readdirSync(folder).filter((name) => name.startsWith('put-aside'))).toEqual([]);
+    expect(readdirSync(directory).filter((name) => name.startsWith('put-aside'))).toEqual([]);
   });
 
   it('completes an interrupted unquarantine', async () => {
     await fill('a1', 'b2');
-    quarantineLocalStore(folder, 'c', 'w');
+    quarantineLocalStore(directory, 'c', 'w');
     interrupt('table.db.disowned-1', 'table.db', 'take-back-1');
-    expect(runPendingUnquarantine(folder)).toEqual({ number: 1, quarantinedFiles: [] });
+    expect(runPendingUnquarantine(directory)).toEqual({ number: 1, quarantinedFiles: [] });
     expect(await present()).toBe('a1');
-    expect(runPendingUnquarantine(folder)).toBeNull();
+    expect(runPendingUnquarantine(directory)).toBeNull();
   });
 });
 
 describe('unquarantine', () => {
   it('swaps the active local store with the latest or the specified quarantined one', async () => {
     await fill('a1', 'b2', 'c3');
-    expect(unquarantine(folder, null)).toMatchObject({ number: 2 });
+    expect(unquarantine(directory, null)).toMatchObject({ number: 2 });
     expect(await present()).toBe('b2');
-    expect(unquarantine(folder, 1)).toMatchObject({ number: 1 });
+    expect(unquarantine(directory, 1)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
     // No data is lost: the third local store was quarantined first.
-    expect(unquarantine(folder, 3)).toMatchObject({ number: 3 });
+    expect(unquarantine(directory, 3)).toMatchObject({ number: 3 });
     expect(await present()).toBe('c3');
   });
 
   it('works when there is no active local store', async () => {
     await fill('a1');
-    quarantineLocalStore(folder, 'c', 'w', 'kept');
-    expect(unquarantine(folder, null)).toEqual({ number: 1, quarantinedFiles: [] });
+    quarantineLocalStore(directory, 'c', 'w', 'kept');
+    expect(unquarantine(directory, null)).toEqual({ number: 1, quarantinedFiles: [] });
     expect(await present()).toBe('a1');
   });
 
   it('fails while a process holds the data directory', async () => {
     await fill('a1', 'b2');
-    const running = await open(folder);
-    expect(() => unquarantine(folder, null)).toThrow('in use');
+    const running = await open(directory);
+    expect(() => unquarantine(directory, null)).toThrow('in use');
     await running.close();
     expect(await present()).toBe('b2');
   });
 
   it('is deferred to the next start while the worker runs, and attempted once', async () => {
     await fill('a1', 'b2', 'c3');
-    const running = await open(folder);
-    expect(requestUnquarantine(folder, 2)).toBe(2);
-    expect(requestUnquarantine(folder, 1)).toBe(1);
-    expect(() => runPendingUnquarantine(folder)).toThrow('in use');
+    const running = await open(directory);
+    expect(requestUnquarantine(directory, 2)).toBe(2);
+    expect(requestUnquarantine(directory, 1)).toBe(1);
+    expect(() => runPendingUnquarantine(directory)).toThrow('in use');
     await running.close();
-    expect(runPendingUnquarantine(folder)).toMatchObject({ number: 1 });
+    expect(runPendingUnquarantine(directory)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
-    expect(runPendingUnquarantine(folder)).toBeNull();
-    expect(requestUnquarantine(folder, null)).toBe(3);
-    await deleteQuarantinedStore(folder, 3);
-    expect(() => runPendingUnquarantine(folder)).toThrow('available: 2');
-    expect(runPendingUnquarantine(folder)).toBeNull();
+    expect(runPendingUnquarantine(directory)).toBeNull();
+    expect(requestUnquarantine(directory, null)).toBe(3);
+    await deleteQuarantinedStore(directory, 3);
+    expect(() => runPendingUnquarantine(directory)).toThrow('available: 2');
+    expect(runPendingUnquarantine(directory)).toBeNull();
     expect(await present()).toBe('a1');
   });
 
   it('does not modify a directory that is not a worker’s data directory', () => {
-    expect(() => unquarantine(folder, null)).toThrow('the data directory of a single worker');
-    expect(readdirSync(folder)).toEqual([]);
+    expect(() => unquarantine(directory, null)).toThrow('the data directory of a single worker');
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   it.each([
     ['worker', 'c', 'other'],
     ['cluster', 'other', 'w'],
-  ])('rejects the files of another %s without changing anything', async (_whose, clusterId, worker) => {
-    await (await open(folder, { clusterId, boot: { worker, runId: 'r' } })).close();
-    quarantineLocalStore(folder, clusterId, worker);
-    await (await open(folder, { newStoreId: 'b2', boot: { worker: 'w', runId: 'r' } })).close();
-    const before = readdirSync(folder);
-    expect(() => unquarantine(folder, null)).toThrow(/other/);
-    expect(readdirSync(folder)).toEqual(before);
+  ])('rejects the files of another %s without changing anything', async (_title, clusterId, worker) => {
+    await (await open(directory, { clusterId, boot: { worker, runId: 'r' } })).close();
+    quarantineLocalStore(directory, clusterId, worker);
+    await (await open(directory, { newStoreId: 'b2', boot: { worker: 'w', runId: 'r' } })).close();
+    const before = readdirSync(directory);
+    expect(() => unquarantine(directory, null)).toThrow(/other/);
+    expect(readdirSync(directory)).toEqual(before);
     expect(await present()).toBe('b2');
   });
 
   it('fails while another connection has locked the quarantined files', async () => {
     await fill('a1', 'b2');
-    const aside = path.join(folder, 'log.db.disowned-1');
-    const shell = new Database(aside);
+    const quarantined = path.join(directory, 'log.db.disowned-1');
+    const shell = new Database(quarantined);
     shell.exec('BEGIN IMMEDIATE');
-    expect(() => unquarantine(folder, 1)).toThrow('quarantined store 1 is locked by');
+    expect(() => unquarantine(directory, 1)).toThrow('quarantined store 1 is locked by');
     shell.close();
-    expect(unquarantine(folder, 1)).toMatchObject({ number: 1 });
+    expect(unquarantine(directory, 1)).toMatchObject({ number: 1 });
     expect(await present()).toBe('a1');
   });
 
   it('rejects a missing, incomplete or unreadable local store', async () => {
     await fill('a1', 'b2', 'c3');
-    expect(() => unquarantine(path.join(folder, 'none'), null)).toThrow('does not exist');
-    expect(existsSync(path.join(folder, 'none'))).toBe(false);
-    expect(() => unquarantine(folder, 7)).toThrow('available: 1, 2');
-    renameSync(path.join(folder, 'table.db.disowned-1'), path.join(folder, 'elsewhere'));
-    expect(() => unquarantine(folder, 1)).toThrow('available: 2');
-    writeFileSync(path.join(folder, 'log.db.disowned-2'), 'no database');
-    expect(() => unquarantine(folder, 2)).toThrow('cannot be read');
+    expect(() => unquarantine(path.join(directory, 'none'), null)).toThrow('does not exist');
+    expect(existsSync(path.join(directory, 'none'))).toBe(false);
+    expect(() => unquarantine(directory, 7)).toThrow('available: 1, 2');
+    renameSync(path.join(directory, 'table.db.disowned-1'), path.join(directory, 'elsewhere'));
+    expect(() => unquarantine(directory, 1)).toThrow('available: 2');
+    writeFileSync(path.join(directory, 'log.db.disowned-2'), 'no database');
+    expect(() => unquarantine(directory, 2)).toThrow('cannot be read');
     expect(await present()).toBe('c3');
   });
 });

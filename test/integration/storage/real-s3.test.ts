@@ -7,9 +7,9 @@ import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { putAndVerify, type BackupTarget } from '../../../backup/targets/target.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { startVersityGateway, type VersityGateway } from '../../support/versity-gateway.js';
-import { ArchivedTable } from './backup-harness.js';
+import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
-import { newFolder, removeFolder } from './temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 import { targetCases } from './target-cases.js';
 
 describeWith('versitygw')('versitygw', () => {
@@ -17,11 +17,11 @@ describeWith('versitygw')('versitygw', () => {
   const secrets = { accessKey: 'test-key', secretKey: 'a-secret-of-some-length' };
   let gateway: VersityGateway;
   let home = '';
-  let folder = '';
+  let directory = '';
   let count = 0;
 
   beforeAll(async () => {
-    home = newFolder();
+    home = createTempDirectory();
     gateway = await startVersityGateway(home, 'acme', secrets);
     const { accessKey: AWS_ACCESS_KEY_ID, secretKey: AWS_SECRET_ACCESS_KEY } = secrets;
     Object.assign(process.env, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
@@ -29,13 +29,13 @@ describeWith('versitygw')('versitygw', () => {
   afterAll(async () => {
     process.env = given;
     await gateway.stop();
-    removeFolder(home);
+    removeTempDirectory(home);
   });
   beforeEach(() => {
-    folder = newFolder();
+    directory = createTempDirectory();
     count += 1;
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
   /** Opens a target with a separate prefix for each test. */
   const open = (): Promise<BackupTarget> =>
@@ -43,10 +43,10 @@ describeWith('versitygw')('versitygw', () => {
       s3: { bucket: 'acme', prefix: `kvorum/${count}`, region: '', endpoint: gateway.endpoint },
     });
 
-  targetCases(open, () => folder);
+  targetCases(open, () => directory);
 
   it('stores a backup and restores every row', async () => {
-    const source = new ArchivedTable(20_000, [], await open());
+    const source = new BackupHarness(20_000, [], await open());
     try {
       for (let key = 0; key < 300; key += 1) source.write(0, { key: `key-${key}`, value: 'x'.repeat(200) });
       source.apply(0, 250);
@@ -63,10 +63,10 @@ describeWith('versitygw')('versitygw', () => {
       const [finished] = await source.report('finished');
       const manifest = source.manifest(new Map([[0, 300]]), finished?.files ?? []);
       const content = Buffer.from(JSON.stringify(manifest));
-      expect(await publishManifest(source.target, source.backupFolder, content)).toBe('');
+      expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
       expect(manifest.files.length).toBeGreaterThan(2);
       const [found] = await listBackups(source.target);
-      const reader = await BackupReader.open(source.target, found?.directory ?? '', folder);
+      const reader = await BackupReader.open(source.target, found?.directory ?? '', directory);
       const restored = await reader.partition(0);
       const keys = new Set([...restored.rows()].map(({ key }) => textOf(key)));
       expect(keys.size).toBe(300);
@@ -79,8 +79,8 @@ describeWith('versitygw')('versitygw', () => {
 
   it('fails quickly with a wrong secret key', async () => {
     process.env.AWS_SECRET_ACCESS_KEY = 'another';
-    const stranger = await open();
-    await expect(putAndVerify(stranger, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    const outsider = await open();
+    await expect(putAndVerify(outsider, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     process.env.AWS_SECRET_ACCESS_KEY = secrets.secretKey;
   });
 });

@@ -7,17 +7,17 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { SharedReadTransaction } from '../../../node/storage/table/shared-read-transaction.js';
 import { append, bytesOf, entries, sync, textOf } from './entries.js';
-import { apply, newFolder, open, removeFolder, submitDone } from './temp-directory.js';
+import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
 
 describe('SharedReadTransaction', () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = newFolder('memory');
+    directory = createTempDirectory('memory');
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeTempDirectory(directory));
 
   it('hides concurrent writes until the read transaction ends', () => {
-    const file = path.join(folder, 'any.db');
+    const file = path.join(directory, 'any.db');
     const writer = new Database(file);
     writer.pragma('journal_mode = WAL');
     writer.exec('CREATE TABLE numbers (n INTEGER); INSERT INTO numbers VALUES (1)');
@@ -45,7 +45,7 @@ describe('SharedReadTransaction', () => {
 
   it('ends the read transaction before reporting an apply, even within one event loop iteration', async () => {
     const turn: (() => void)[] = [];
-    const store = await open(folder, { endOfTurn: (run) => turn.push(run) });
+    const store = await open(directory, { endOfTurn: (run) => turn.push(run) });
     const submitted = submitDone(store, [sync(1, 5), append(1, 5, entries(5, 1, 2))]);
     for (const end of turn.splice(0)) end();
     await submitted;

@@ -6,20 +6,20 @@ import { defaultLimits } from '../../../core/limits.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { shouldVacuum, rebuildTableFile, TableVacuum } from '../../../node/storage/table/table-vacuum.js';
 import { bytesOf, entry, promise, sync, append } from './entries.js';
-import { apply, newFolder, open, removeFolder, submitDone } from './temp-directory.js';
+import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
 
 const mebibyte = 1024 * 1024;
 const value = 'v'.repeat(mebibyte);
 const restMs = 60_000;
 const plenty = () => ({ freeBytes: 1e12, reserveBytes: 64 * mebibyte });
 
-let folder: string;
+let directory: string;
 let file: string;
 beforeEach(() => {
-  folder = newFolder('memory');
-  file = path.join(folder, 'table.db');
+  directory = createTempDirectory('memory');
+  file = path.join(directory, 'table.db');
 });
-afterEach(() => removeFolder(folder));
+afterEach(() => removeTempDirectory(directory));
 
 const openTable = () => new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
 const fileMebibytes = () => statSync(file).size / mebibyte;
@@ -46,18 +46,18 @@ function keysOf(table: TableFile, values: number): string[] {
 }
 
 /** Calls `step` once per simulated second from `fromMs` to `toMs`. */
-function keepHouse(room: TableVacuum, fromMs: number, toMs: number, disk = plenty): void {
-  for (let now = fromMs; now <= toMs; now += 1_000) room.step(now, disk);
+function runVacuum(vacuum: TableVacuum, fromMs: number, toMs: number, disk = plenty): void {
+  for (let now = fromMs; now <= toMs; now += 1_000) vacuum.step(now, disk);
 }
 
 describe('reclaiming free space in the table file', () => {
   it('shrinks the file after a delay and keeps every row', () => {
     const table = openTable();
     fill(table, 100, 90);
-    const room = new TableVacuum(table.database, restMs);
-    keepHouse(room, 0, restMs - 1_000);
+    const vacuum = new TableVacuum(table.database, restMs);
+    runVacuum(vacuum, 0, restMs - 1_000);
     expect(fileMebibytes()).toBeGreaterThan(100);
-    keepHouse(room, restMs, 2 * restMs);
+    runVacuum(vacuum, restMs, 2 * restMs);
     expect(fileMebibytes()).toBeLessThan(13);
     expect(keysOf(table, 100)).toEqual(Array.from({ length: 10 }, (_, index) => `key-${index + 91}`));
     expect(table.database.pragma('integrity_check', { simple: true })).toBe('ok');
@@ -65,8 +65,8 @@ describe('reclaiming free space in the table file', () => {
   });
 
   it('does not reclaim a small amount or a small fraction of the file', () => {
-    const isMuch = (empty: number, whole: number, isGivingBack = false) =>
-      shouldVacuum(empty * mebibyte, whole * mebibyte, isGivingBack);
+    const isMuch = (empty: number, whole: number, isReclaiming = false) =>
+      shouldVacuum(empty * mebibyte, whole * mebibyte, isReclaiming);
     expect([isMuch(60, 61), isMuch(70, 71), isMuch(70, 300), isMuch(80, 300)]).toEqual([
       false,
       true,
@@ -79,13 +79,13 @@ describe('reclaiming free space in the table file', () => {
   it('keeps the sum of free space in the file and on the disk constant', () => {
     const table = openTable();
     fill(table, 100, 80);
-    const room = new TableVacuum(table.database, restMs);
+    const vacuum = new TableVacuum(table.database, restMs);
     const walBytes = () => statSync(`${file}-wal`).size / mebibyte;
     const all = () => emptyMebibytes(table) - fileMebibytes() - walBytes();
-    keepHouse(room, 0, restMs - 1_000);
+    runVacuum(vacuum, 0, restMs - 1_000);
     const before = all();
     for (let now = restMs; now < 2 * restMs; now += 1_000) {
-      room.step(now, plenty);
+      vacuum.step(now, plenty);
       // Allows for the WAL of one step.
       expect(all()).toBeGreaterThan(before - 5);
     }
@@ -96,14 +96,14 @@ describe('reclaiming free space in the table file', () => {
   it('waits while the disk has no space for the WAL or is below its reserve', () => {
     const table = openTable();
     fill(table, 100, 80);
-    const room = new TableVacuum(table.database, restMs);
-    keepHouse(room, 0, 3 * restMs, () => ({ freeBytes: mebibyte, reserveBytes: mebibyte }));
-    keepHouse(room, 3 * restMs, 6 * restMs, () => ({
+    const vacuum = new TableVacuum(table.database, restMs);
+    runVacuum(vacuum, 0, 3 * restMs, () => ({ freeBytes: mebibyte, reserveBytes: mebibyte }));
+    runVacuum(vacuum, 3 * restMs, 6 * restMs, () => ({
       freeBytes: 16 * mebibyte,
       reserveBytes: 64 * mebibyte,
     }));
     expect(fileMebibytes()).toBeGreaterThan(100);
-    keepHouse(room, 6 * restMs, 10 * restMs, () => ({
+    runVacuum(vacuum, 6 * restMs, 10 * restMs, () => ({
       freeBytes: 16 * mebibyte,
       reserveBytes: 8 * mebibyte,
     }));
@@ -114,22 +114,22 @@ describe('reclaiming free space in the table file', () => {
   it('waits while a reader is active, because the WAL would only grow', () => {
     const table = openTable();
     fill(table, 100, 80);
-    const room = new TableVacuum(table.database, restMs);
+    const vacuum = new TableVacuum(table.database, restMs);
     const reader = new Database(file, { readonly: true });
     reader.exec('BEGIN');
     reader.prepare('SELECT count(*) FROM rows').get();
-    keepHouse(room, 0, 3 * restMs);
+    runVacuum(vacuum, 0, 3 * restMs);
     expect(statSync(`${file}-wal`).size).toBeLessThan(12 * mebibyte);
     expect(fileMebibytes()).toBeGreaterThan(100);
     reader.exec('COMMIT');
     reader.close();
-    keepHouse(room, 3 * restMs, 5 * restMs);
+    runVacuum(vacuum, 3 * restMs, 5 * restMs);
     expect(fileMebibytes()).toBeLessThan(30);
     table.close();
   });
 
   it('runs on the table thread of an open local store', async () => {
-    const store = await open(folder, { vacuumDelayMs: 1 });
+    const store = await open(directory, { vacuumDelayMs: 1 });
     await submitDone(store, [promise(1, 1), sync(1, 1)]);
     for (let seq = 1; seq <= 160; seq += 1) {
       const key = `key-${(seq - 1) % 80}`;
@@ -155,10 +155,10 @@ describe('table file without incremental vacuum', () => {
     const columns = 'id, slot, hex(key), epoch, seq, content_type, checksum, length(value)';
     const rows = table.database.prepare(`SELECT ${columns} FROM rows ORDER BY id`).raw().all();
     const keys = keysOf(table, 5);
-    const sound = table.database.pragma('integrity_check', { simple: true });
+    const intact = table.database.pragma('integrity_check', { simple: true });
     const { storeId } = table;
     table.close();
-    return { rows, keys, sound, storeId };
+    return { rows, keys, sound: intact, storeId };
   };
   beforeEach(() => {
     const table = openTable();

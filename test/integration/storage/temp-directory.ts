@@ -16,20 +16,20 @@ import {
  * Creates a temporary directory. `memory` uses tmpfs, where fsync is free, for tests that do not simulate
  * power loss.
  */
-export function newFolder(where: 'disk' | 'memory' = 'disk'): string {
+export function createTempDirectory(where: 'disk' | 'memory' = 'disk'): string {
   const base = where === 'memory' && existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
   return mkdtempSync(path.join(base, 'kvorum-store-'));
 }
 
-export function removeFolder(folder: string): void {
-  rmSync(folder, { recursive: true, force: true });
+export function removeTempDirectory(directory: string): void {
+  rmSync(directory, { recursive: true, force: true });
 }
 
 /** Copies the database files without closing them, as a crash would leave them. Returns the new directory. */
-export function crashImage(folder: string): string {
-  const image = newFolder();
+export function crashImage(directory: string): string {
+  const image = createTempDirectory();
   for (const name of ['log.db', 'log.db-wal', 'table.db', 'table.db-wal']) {
-    if (existsSync(path.join(folder, name))) cpSync(path.join(folder, name), path.join(image, name));
+    if (existsSync(path.join(directory, name))) cpSync(path.join(directory, name), path.join(image, name));
   }
   return image;
 }
@@ -49,8 +49,8 @@ export function storeOptions(changes: Partial<OpenLocalStoreOptions> = {}): Open
   };
 }
 
-export function open(folder: string, changes: Partial<OpenLocalStoreOptions> = {}): Promise<LocalStore> {
-  return openLocalStore(folder, storeOptions(changes));
+export function open(directory: string, changes: Partial<OpenLocalStoreOptions> = {}): Promise<LocalStore> {
+  return openLocalStore(directory, storeOptions(changes));
 }
 
 export function submit(store: LocalStore, commands: LogCommand[]): Promise<LogResult[]> {

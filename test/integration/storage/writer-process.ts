@@ -13,7 +13,7 @@ import { alternateStrategies } from './commit-strategies.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 import { writtenPartitions, writtenValue } from './written-values.js';
 
-function say(line: string): void {
+function print(line: string): void {
   writeSync(1, `${line}\n`);
 }
 
@@ -39,7 +39,7 @@ async function writePartition(
     });
     seq += count;
     await submitDone(store, [append(partition, epoch, added)]);
-    say(`ack ${partition} ${seq}`);
+    print(`ack ${partition} ${seq}`);
     store.log.submit([{ type: 'note', commits: [{ partition, seq, acks: [] }] }], () => undefined);
     waiting.push(...added);
     if (waiting.length < 40) continue;
@@ -51,29 +51,29 @@ async function writePartition(
   }
 }
 
-async function write(folder: string): Promise<void> {
+async function write(directory: string): Promise<void> {
   const onFailure = (error: Error) => {
-    say(`failed ${error.message}`);
+    print(`failed ${error.message}`);
     process.exit(70);
   };
-  const store = await open(folder, {
+  const store = await open(directory, {
     walBytes: 128 * 1024,
     onFailure,
     commitStrategy: alternateStrategies(),
   });
-  say(`open ${store.recovered.bootCount}`);
+  print(`open ${store.recovered.bootCount}`);
   const replicas = new Map(store.recovered.replicas.map((replica) => [replica.partition, replica]));
   await Promise.all(
     writtenPartitions.map((partition) => writePartition(store, partition, replicas.get(partition))),
   );
 }
 
-async function count(folder: string): Promise<void> {
-  const store = await open(folder);
+async function count(directory: string): Promise<void> {
+  const store = await open(directory);
   await submitDone(store, [promise(1, 1), sync(1, 1)]);
   const mark = (name: string) => {
     existsSync(`/mark-${name}`);
-    say(`${name} ${store.log.commitCount}`);
+    print(`${name} ${store.log.commitCount}`);
   };
   mark('single');
   for (let seq = 1; seq <= 50; seq += 1) await submitDone(store, [append(1, 1, [entry(1, seq)])]);
@@ -90,6 +90,6 @@ async function count(folder: string): Promise<void> {
   await store.close();
 }
 
-const [, , mode, folder = ''] = process.argv;
-if (mode === 'write') await write(folder);
-if (mode === 'count') await count(folder);
+const [, , mode, directory = ''] = process.argv;
+if (mode === 'write') await write(directory);
+if (mode === 'count') await count(directory);

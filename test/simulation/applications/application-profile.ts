@@ -55,8 +55,8 @@ export function randomApplications(random: Random): ApplicationProfile {
       processes[kind] = Math.max(count, processes[kind] ?? 0);
   }
   const thresholds: Partial<Thresholds> = {};
-  for (const [name, usual] of Object.entries(defaultThresholds) as [keyof Thresholds, number][])
-    thresholds[name] = random.pick([1, 1, 2, Math.ceil(usual ** random.next()), usual]);
+  for (const [name, defaults] of Object.entries(defaultThresholds) as [keyof Thresholds, number][])
+    thresholds[name] = random.pick([1, 1, 2, Math.ceil(defaults ** random.next()), defaults]);
   return {
     processes,
     pauseMs: random.pick([150, 300]),

@@ -24,7 +24,7 @@ export class Applications implements Environment {
 
   spawn(...[name, main]: Parameters<Environment['spawn']>): Promise<void> {
     const { world, transport } = this;
-    const host = new ClientHost(world, name, this.random.aside(`host of ${name}`), this.workloads.history);
+    const host = new ClientHost(world, name, this.random.derive(`host of ${name}`), this.workloads.history);
     this.hosts.push(host);
     const network = { endpoints: transport.endpoints, fetch: transport.fetchOf(host) };
     return new Promise((resolve) => {
@@ -68,9 +68,9 @@ export class Applications implements Environment {
    * and no retry has outlived its idempotency key.
    */
   get isCheckable(): boolean {
-    const { profile, repeats } = this.world;
+    const { profile, retryWindow } = this.world;
     const hasProcesses = Object.values(profile.applications.processes).some((count) => count > 0);
-    return hasProcesses && !profile.restoresAll && !profile.losesMost && !repeats.hasLateRetry;
+    return hasProcesses && !profile.restoresAll && !profile.losesMost && !retryWindow.hasLateRetry;
   }
 
   /** @throws SimulationFailure for the first violation in the history. */

@@ -54,14 +54,14 @@ export class Transport {
 
   private send(host: ClientHost, place: string, target: string, init: FetchInit): Exchange {
     const { world, random } = this;
-    const { scheduler, coverage, repeats, profile } = world;
+    const { scheduler, coverage, retryWindow, profile } = world;
     const idempotencyKey = init.headers['Idempotency-Key'];
-    if (idempotencyKey !== undefined) repeats.attempted(idempotencyKey);
+    if (idempotencyKey !== undefined) retryWindow.attempted(idempotencyKey);
     const abort = () => exchange.abort(init.signal.reason as Error);
     const exchange: Exchange = new Exchange(world, host, place, (status) => {
       this.open.delete(exchange);
       init.signal.removeEventListener('abort', abort);
-      if (idempotencyKey !== undefined) repeats.attempted(idempotencyKey);
+      if (idempotencyKey !== undefined) retryWindow.attempted(idempotencyKey);
       scheduler.mix(status);
       coverage.count(status === 0 ? 'http: no response' : `http: ${status}`);
       if (scheduler.tracing) world.note(host.name, `${place} ${init.method} ${target}: ${exchange.summary}`);

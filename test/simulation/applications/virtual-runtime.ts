@@ -40,7 +40,7 @@ export class VirtualRuntime {
   }
 
   /** Starts a timer on the monotonic clock, which stops while the host is suspended. */
-  startTimer(callback: () => void, delayMs: number, repeats = false): VirtualTimer {
+  startTimer(callback: () => void, delayMs: number, retryWindow = false): VirtualTimer {
     const timer = new VirtualTimer();
     let dueAt = this.clock.now() + delayMs;
     const fire = () => {
@@ -50,7 +50,7 @@ export class VirtualRuntime {
         return;
       }
       dueAt = this.clock.now() + delayMs;
-      if (repeats) wait();
+      if (retryWindow) wait();
       this.scheduler.expectMicrotasks();
       callback();
     };

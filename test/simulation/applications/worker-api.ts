@@ -6,7 +6,7 @@ import { createApi, type Api } from '../../../node/rest/api.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import type { Logger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { versionText } from '../checkers/history.js';
+import { formatVersion } from '../checkers/history.js';
 import { SimulationFailure } from '../scheduler.js';
 import type { WorkerRun } from '../worker-node.js';
 import type { World } from '../world.js';
@@ -20,7 +20,7 @@ export class WorkerApi {
     private readonly run: WorkerRun,
   ) {
     const { process, name, worker } = run;
-    const random = world.random.aside(`API of ${run.identity.runId}`);
+    const random = world.random.derive(`API of ${run.identity.runId}`);
     const runtime = new VirtualRuntime(world.scheduler, process.machine, random, (callback) =>
       process.enter(callback),
     );
@@ -97,7 +97,7 @@ export class WorkerApi {
       changes: (changes) => {
         for (const { key, version } of profile.losesMost ? [] : changes) {
           if (invariants.isCommitted(partitionOf(key, profile.partitions), version)) continue;
-          const reason = `${this.run.name} delivered ${versionText(version)} before it was committed`;
+          const reason = `${this.run.name} delivered ${formatVersion(version)} before it was committed`;
           scheduler.abort(new SimulationFailure('watch', reason));
         }
         return sink.changes(changes);

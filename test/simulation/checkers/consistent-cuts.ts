@@ -3,7 +3,7 @@
  * acknowledged before that write started.
  */
 import type { ConsistentCut } from '../../../core/backup/consistent-cut.js';
-import { mergeTries, versionText, type Finding, type HistoryCall } from './history.js';
+import { mergeAttempts, formatVersion, type Finding, type HistoryCall } from './history.js';
 
 interface Applied {
   name: string;
@@ -13,9 +13,12 @@ interface Applied {
   returnedAt: number;
 }
 
-export function checkMarks(history: readonly HistoryCall[], marks: readonly ConsistentCut[]): Finding {
-  const writes = mergeTries(history).calls.flatMap(appliedIn);
-  for (const { positions } of marks) {
+export function checkConsistentCuts(
+  history: readonly HistoryCall[],
+  cuts: readonly ConsistentCut[],
+): Finding {
+  const writes = mergeAttempts(history).calls.flatMap(appliedIn);
+  for (const { positions } of cuts) {
     const seqs = new Map(positions.map(({ partition, seq }) => [partition, seq]));
     const isBelow = ({ partition, seq }: Applied) => seq <= (seqs.get(partition) ?? 0);
     const latest = writes.filter(isBelow).reduce<Applied | null>(later, null);
@@ -33,6 +36,6 @@ function later(one: Applied | null, other: Applied): Applied {
 function appliedIn({ kind, key, partition, invokedAt, returnedAt, result }: HistoryCall): Applied[] {
   if (kind === 'read' || result.type !== 'applied') return [];
   const { version } = result;
-  const name = `${versionText(version)} of ${key} in partition ${partition}`;
+  const name = `${formatVersion(version)} of ${key} in partition ${partition}`;
   return [{ name, partition, seq: version.seq, invokedAt, returnedAt }];
 }

@@ -3,7 +3,7 @@
  * equal tables and equal logs where they overlap.
  */
 import type { LogView, TableView } from '../storage/storage-engine.js';
-import { compareVersions, mergeTries, versionText, type Finding, type HistoryCall } from './history.js';
+import { compareVersions, mergeAttempts, formatVersion, type Finding, type HistoryCall } from './history.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 
 export interface FinalReplica {
@@ -55,29 +55,29 @@ export function checkAcknowledgedWrites(
   history: readonly HistoryCall[],
   finalRow: (partition: number, key: string) => { version: Version; value: string } | null,
 ): Finding {
-  const newest = new Map<string, { call: HistoryCall; version: Version; value: string | null }>();
+  const latest = new Map<string, { call: HistoryCall; version: Version; value: string | null }>();
   const maybeDeleted = new Set<string>();
-  const { calls } = mergeTries(history);
+  const { calls } = mergeAttempts(history);
   for (const call of calls) {
     if (call.kind === 'delete' && call.result.type === 'unknown') maybeDeleted.add(call.key);
     if (call.kind === 'read' || call.result.type !== 'applied') continue;
     const { version } = call.result;
-    const before = newest.get(call.key);
+    const before = latest.get(call.key);
     if (before !== undefined && compareVersions(before.version, version) >= 0) continue;
-    newest.set(call.key, { call, version, value: call.kind === 'put' ? call.value : null });
+    latest.set(call.key, { call, version, value: call.kind === 'put' ? call.value : null });
   }
-  for (const [key, { call, version, value }] of newest) {
+  for (const [key, { call, version, value }] of latest) {
     const row = finalRow(call.partition, key);
     if (row === null) {
       if (value === null || maybeDeleted.has(key)) continue;
-      return `key ${key}: the acknowledged write ${versionText(version)} was lost`;
+      return `key ${key}: the acknowledged write ${formatVersion(version)} was lost`;
     }
     const order = compareVersions(row.version, version);
     if (order < 0) {
-      return `key ${key}: holds ${versionText(row.version)}, older than the acknowledged ${versionText(version)}`;
+      return `key ${key}: holds ${formatVersion(row.version)}, older than the acknowledged ${formatVersion(version)}`;
     }
     if (order === 0 && row.value !== value)
-      return `key ${key}: holds ${row.value} as ${versionText(version)}`;
+      return `key ${key}: holds ${row.value} as ${formatVersion(version)}`;
     if (order > 0 && !calls.some((other) => other.kind === 'put' && other.value === row.value)) {
       return `key ${key}: holds ${row.value}, which was never written`;
     }

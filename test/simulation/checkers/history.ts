@@ -52,7 +52,7 @@ export function compareVersions(a: Version, b: Version): number {
   return a.epoch - b.epoch || a.seq - b.seq;
 }
 
-export function versionText(version: Version | null): string {
+export function formatVersion(version: Version | null): string {
   return version === null ? 'absent' : `${version.epoch}-${version.seq}`;
 }
 
@@ -76,7 +76,7 @@ export function isLinearizable(call: HistoryCall): boolean {
  * reports success. Responses that reveal the key's state (412, absent) remain separate calls. Returns a
  * finding if the attempts contradict each other.
  */
-export function mergeTries(calls: readonly HistoryCall[]): { calls: HistoryCall[]; finding: Finding } {
+export function mergeAttempts(calls: readonly HistoryCall[]): { calls: HistoryCall[]; finding: Finding } {
   const merged: HistoryCall[] = [];
   const groups = new Map<string, WriteCall[]>();
   for (const call of calls) {
@@ -96,16 +96,16 @@ export function mergeTries(calls: readonly HistoryCall[]): { calls: HistoryCall[
     merged.push(
       ...tries.filter(({ result }) => result.type === 'preconditionFailed' || result.type === 'absent'),
     );
-    const answer = applied[0];
-    if (answer?.result.type === 'applied') {
-      const { version } = answer.result;
+    const response = applied[0];
+    if (response?.result.type === 'applied') {
+      const { version } = response.result;
       for (const { result } of applied) {
         if (result.type === 'applied' && compareVersions(result.version, version) !== 0) {
-          finding ??= `request ${first.id} was applied twice: as ${versionText(version)} and ${versionText(result.version)}`;
+          finding ??= `request ${first.id} was applied twice: as ${formatVersion(version)} and ${formatVersion(result.version)}`;
         }
       }
       const returnedAt = Math.min(...applied.map((call) => call.returnedAt));
-      merged.push({ ...first, returnedAt, result: answer.result });
+      merged.push({ ...first, returnedAt, result: response.result });
     } else if (unknown) {
       merged.push({ ...first, returnedAt: Infinity, result: { type: 'unknown' } });
     } else {

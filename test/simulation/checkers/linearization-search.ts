@@ -7,8 +7,8 @@ import { present } from '../present.js';
 import {
   byKey,
   isLinearizable,
-  mergeTries,
-  versionText,
+  mergeAttempts,
+  formatVersion,
   type Finding,
   type HistoryCall,
   type WriteCall,
@@ -38,10 +38,10 @@ export function checkBySearch(
   stepsMax = searchStepsMax,
   lost: readonly HistoryCall[] = [],
 ): Finding {
-  const told = byKey(lost);
+  const lostByKey = byKey(lost);
   for (const [key, calls] of byKey(history)) {
-    const merged = mergeTries(calls).calls;
-    const names = namesOf([...(told.get(key) ?? []), ...merged]);
+    const merged = mergeAttempts(calls).calls;
+    const names = namesOf([...(lostByKey.get(key) ?? []), ...merged]);
     const relevant = merged.filter((call) => isLinearizable(call));
     // Unobserved writes with an unknown outcome are rarely needed, so search without them first.
     let found = search(stepsOf(relevant, names, false), stepsMax);
@@ -58,9 +58,9 @@ function namesOf(calls: readonly HistoryCall[]): Map<string, string> {
   const names = new Map<string, string>();
   for (const call of calls) {
     if (call.kind === 'put' && call.result.type === 'applied') {
-      names.set(versionText(call.result.version), call.value);
+      names.set(formatVersion(call.result.version), call.value);
     } else if (call.kind === 'read' && call.result.type === 'found') {
-      names.set(versionText(call.result.version), call.result.value);
+      names.set(formatVersion(call.result.version), call.result.value);
     }
   }
   return names;
@@ -74,7 +74,7 @@ function stepsOf(calls: readonly HistoryCall[], names: Map<string, string>, with
   for (const { result, returnedAt } of calls) {
     if (result.type === 'found') see(result.value, returnedAt);
     if (result.type !== 'preconditionFailed' || result.current === null) continue;
-    see(names.get(versionText(result.current)), returnedAt);
+    see(names.get(formatVersion(result.current)), returnedAt);
   }
   const steps: Step[] = [];
   for (const call of calls) {
@@ -127,7 +127,7 @@ function writeStep(call: WriteCall, names: Map<string, string>): Step | null {
         apply: (state) => (fits(state) && (call.kind === 'put' || state !== null) ? after : undefined),
       };
     case 'preconditionFailed': {
-      const current = result.current === null ? null : names.get(versionText(result.current));
+      const current = result.current === null ? null : names.get(formatVersion(result.current));
       return {
         ...step,
         apply: (state) => {
@@ -149,7 +149,7 @@ function preconditionFits(call: WriteCall, state: State, names: Map<string, stri
   if (type === 'none') return true;
   const named =
     state !== null &&
-    (versions === null || versions.some((version) => names.get(versionText(version)) === state));
+    (versions === null || versions.some((version) => names.get(formatVersion(version)) === state));
   return type === 'ifMatch' ? named : !named;
 }
 

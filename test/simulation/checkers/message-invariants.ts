@@ -9,7 +9,7 @@ import { fail } from './protocol-invariants.js';
 
 type LookUp = (partition: number) => LogView | null;
 
-export function checkSaidToPeer(worker: string, message: PeerMessage, logView: LookUp): void {
+export function checkPeerMessage(worker: string, message: PeerMessage, logView: LookUp): void {
   if (message.type === 'ack') {
     const lastSeq = logView(message.partition)?.lastSeq ?? 0;
     if (message.durableSeq <= lastSeq) return;
@@ -29,7 +29,7 @@ export function checkSaidToPeer(worker: string, message: PeerMessage, logView: L
 /**
  * Checks a fence response. `isStale` reports whether the fence was based on an older ring than the worker's.
  */
-export function checkSaidToController(
+export function checkControllerMessage(
   worker: string,
   report: WorkerReport,
   logView: LookUp,

@@ -17,7 +17,7 @@ import type { LogView } from '../storage/storage-engine.js';
 import { checkRingChange } from './ring-invariants.js';
 
 /** The in-memory state of a replica. */
-export interface ReplicaBelief {
+export interface ReplicaMemoryState {
   partition: number;
   /** 0 if the replica is not serving as primary. */
   servingEpoch: number;
@@ -70,17 +70,19 @@ export function fail(reason: string): never {
 }
 
 /** Resets the committed entries to those in the first configuration after accepted data loss. */
-function forgetLost(truth: PartitionTruth, epoch: number): void {
-  const starts = truth.starts.get(epoch) ?? [];
+function forgetLost(canonicalLog: PartitionTruth, epoch: number): void {
+  const starts = canonicalLog.starts.get(epoch) ?? [];
   const heldBefore = (starts.at(-1)?.firstSeq ?? 1) - 1;
   let kept = 0;
-  while (kept < heldBefore && truth.committedEpochs.get(kept + 1) === epochAt(starts, kept + 1)) kept += 1;
-  for (const seq of truth.committedEpochs.keys()) if (seq > kept) truth.committedEpochs.delete(seq);
-  for (const [key, seq] of truth.requests) if (seq > kept) truth.requests.delete(key);
-  truth.committedSeq = Math.min(truth.committedSeq, kept);
-  truth.configurations.clear();
-  truth.startPosition = epoch;
-  truth.held = new Map([[epoch, truth.held.get(epoch) ?? new Map<string, number>()]]);
+  while (kept < heldBefore && canonicalLog.committedEpochs.get(kept + 1) === epochAt(starts, kept + 1))
+    kept += 1;
+  for (const seq of canonicalLog.committedEpochs.keys())
+    if (seq > kept) canonicalLog.committedEpochs.delete(seq);
+  for (const [key, seq] of canonicalLog.requests) if (seq > kept) canonicalLog.requests.delete(key);
+  canonicalLog.committedSeq = Math.min(canonicalLog.committedSeq, kept);
+  canonicalLog.configurations.clear();
+  canonicalLog.startPosition = epoch;
+  canonicalLog.held = new Map([[epoch, canonicalLog.held.get(epoch) ?? new Map<string, number>()]]);
 }
 
 type KnownPartitions = Map<number, PartitionTruth>;
@@ -95,11 +97,11 @@ export class ProtocolInvariants {
   constructor(private readonly mayRepeat: (idempotencyKey: string) => boolean = () => false) {}
 
   committedSeq(partition: number): number {
-    return this.truth(partition).committedSeq;
+    return this.canonicalLog(partition).committedSeq;
   }
 
   isCommitted(partition: number, version: Version): boolean {
-    return this.truth(partition).committedEpochs.get(version.seq) === version.epoch;
+    return this.canonicalLog(partition).committedEpochs.get(version.seq) === version.epoch;
   }
 
   ringSwapped(before: RingRecord | null, after: RingRecord): void {
@@ -109,62 +111,63 @@ export class ProtocolInvariants {
       if (record.epoch === 0 || before?.partitions[partition]?.epoch === record.epoch) continue;
       // A ring recovered from workers may contain a superseded configuration. The ring store checks that this
       // is safe.
-      const isAdopted = before === null && this.truth(partition).configurations.has(record.epoch);
+      const isAdopted = before === null && this.canonicalLog(partition).configurations.has(record.epoch);
       if (isAdopted) continue;
       const known = before?.partitions[partition];
-      if (known !== undefined && isDataLossConfirmed(known)) forgetLost(this.truth(partition), record.epoch);
+      if (known !== undefined && isDataLossConfirmed(known))
+        forgetLost(this.canonicalLog(partition), record.epoch);
       this.configured(partition, record);
     }
   }
 
   private configured(partition: number, record: PartitionRecord): void {
-    const truth = this.truth(partition);
+    const canonicalLog = this.canonicalLog(partition);
     const { epoch } = record;
     const name = `partition ${partition}, epoch ${epoch}`;
-    truth.configurations.set(epoch, record);
-    const starts = truth.starts.get(epoch);
-    const seq = truth.committedSeq;
+    canonicalLog.configurations.set(epoch, record);
+    const starts = canonicalLog.starts.get(epoch);
+    const seq = canonicalLog.committedSeq;
     if (seq > 0) {
-      const everyone = record.voters.map(({ storeId }) => truth.held.get(epoch)?.get(storeId) ?? -1);
+      const everyone = record.voters.map(({ storeId }) => canonicalLog.held.get(epoch)?.get(storeId) ?? -1);
       const holders = everyone.filter((held) => held >= seq).length;
       if (holders < Math.floor(record.voters.length / 2) + 1) {
         fail(
           `${name}: only ${holders} of ${record.voters.length} voters hold the committed entries up to ${seq}`,
         );
       }
-      if (starts !== undefined && epochAt(starts, seq) !== truth.committedEpochs.get(seq)) {
+      if (starts !== undefined && epochAt(starts, seq) !== canonicalLog.committedEpochs.get(seq)) {
         fail(`${name}: its log has a different entry at the committed position ${seq}`);
       }
     }
-    const primaryHolds = truth.held.get(epoch)?.has(record.primary.storeId) ?? false;
-    if (!primaryHolds && epoch > 1 && truth.held.size > 0)
+    const primaryHolds = canonicalLog.held.get(epoch)?.has(record.primary.storeId) ?? false;
+    if (!primaryHolds && epoch > 1 && canonicalLog.held.size > 0)
       fail(`${name}: the primary was not synced in this epoch`);
-    this.advance(partition, truth, epoch);
+    this.advance(partition, canonicalLog, epoch);
   }
 
   /**
    * Records a durable write to a replica's log. `view` is the resulting log, or null if the replica is gone.
    */
   logWritten(storeId: string, partition: number, view: LogView | null, entries: readonly Entry[]): void {
-    const truth = this.truth(partition);
+    const canonicalLog = this.canonicalLog(partition);
     const name = `partition ${partition} of store ${storeId}`;
     for (const entry of entries) {
       const key = `${entry.epoch}-${entry.seq}`;
-      const known = truth.entries.get(key);
+      const known = canonicalLog.entries.get(key);
       const checksum = checksumOf(entry);
       if (known === undefined) {
-        truth.entries.set(key, { checksum, idempotencyKey: entryContent(entry).idempotencyKey });
+        canonicalLog.entries.set(key, { checksum, idempotencyKey: entryContent(entry).idempotencyKey });
       } else if (known.checksum !== checksum) {
         fail(`${name}: two different entries ${key}`);
       }
     }
     this.remember(storeId, partition, view, name);
     if (view === null || view.syncedEpoch === 0) return;
-    this.agreeOnStarts(truth, view, name);
-    const held = truth.held.get(view.syncedEpoch) ?? new Map<string, number>();
-    truth.held.set(view.syncedEpoch, held);
+    this.agreeOnStarts(canonicalLog, view, name);
+    const held = canonicalLog.held.get(view.syncedEpoch) ?? new Map<string, number>();
+    canonicalLog.held.set(view.syncedEpoch, held);
     held.set(storeId, Math.max(held.get(storeId) ?? 0, view.lastSeq));
-    this.advance(partition, truth, view.syncedEpoch);
+    this.advance(partition, canonicalLog, view.syncedEpoch);
   }
 
   private remember(storeId: string, partition: number, view: LogView | null, name: string): void {
@@ -193,10 +196,10 @@ export class ProtocolInvariants {
     replicas.set(partition, view);
   }
 
-  private agreeOnStarts(truth: PartitionTruth, view: LogView, name: string): void {
-    const known = truth.starts.get(view.syncedEpoch);
+  private agreeOnStarts(canonicalLog: PartitionTruth, view: LogView, name: string): void {
+    const known = canonicalLog.starts.get(view.syncedEpoch);
     if (known === undefined) {
-      truth.starts.set(view.syncedEpoch, view.epochStarts);
+      canonicalLog.starts.set(view.syncedEpoch, view.epochStarts);
       return;
     }
     if (known === view.epochStarts) return;
@@ -210,41 +213,46 @@ export class ProtocolInvariants {
   }
 
   /** Advances the commit position to the highest that a commit quorum of the epoch's voters holds. */
-  private advance(partition: number, truth: PartitionTruth, epoch: number): void {
-    const record = truth.configurations.get(epoch);
-    const held = truth.held.get(epoch);
-    const starts = truth.starts.get(epoch);
+  private advance(partition: number, canonicalLog: PartitionTruth, epoch: number): void {
+    const record = canonicalLog.configurations.get(epoch);
+    const held = canonicalLog.held.get(epoch);
+    const starts = canonicalLog.starts.get(epoch);
     if (record === undefined || held === undefined || starts === undefined) return;
     const positions = record.voters.map(({ storeId }) => held.get(storeId) ?? 0).sort((a, b) => b - a);
     const seq = positions[Math.floor(record.voters.length / 2)] ?? 0;
-    for (let at = truth.committedSeq + 1; at <= seq; at += 1) {
+    for (let at = canonicalLog.committedSeq + 1; at <= seq; at += 1) {
       const epochThere = epochAt(starts, at);
-      truth.committedEpochs.set(at, epochThere);
-      this.requestCommitted(partition, truth, epochThere, at);
+      canonicalLog.committedEpochs.set(at, epochThere);
+      this.requestCommitted(partition, canonicalLog, epochThere, at);
     }
-    if (seq > truth.committedSeq) {
-      const newest = [...truth.configurations.keys()].reduce((a, b) => Math.max(a, b), 0);
-      truth.committedSeq = seq;
-      if (newest > epoch) this.checkNewest(partition, truth, newest);
+    if (seq > canonicalLog.committedSeq) {
+      const latest = [...canonicalLog.configurations.keys()].reduce((a, b) => Math.max(a, b), 0);
+      canonicalLog.committedSeq = seq;
+      if (latest > epoch) this.checkLatest(partition, canonicalLog, latest);
     }
   }
 
-  private requestCommitted(partition: number, truth: PartitionTruth, epoch: number, seq: number): void {
-    const { idempotencyKey } = truth.entries.get(`${epoch}-${seq}`) ?? { idempotencyKey: '' };
+  private requestCommitted(
+    partition: number,
+    canonicalLog: PartitionTruth,
+    epoch: number,
+    seq: number,
+  ): void {
+    const { idempotencyKey } = canonicalLog.entries.get(`${epoch}-${seq}`) ?? { idempotencyKey: '' };
     if (idempotencyKey === '') return;
-    const first = truth.requests.get(idempotencyKey);
+    const first = canonicalLog.requests.get(idempotencyKey);
     if (first !== undefined && !this.mayRepeat(idempotencyKey))
       fail(`partition ${partition}: ${idempotencyKey} is committed at ${first} and at ${seq}`);
-    truth.requests.set(idempotencyKey, seq);
+    canonicalLog.requests.set(idempotencyKey, seq);
   }
 
   /** Records a replica restored from a backup. All its entries count as committed in the restore epoch. */
   restored(storeId: string, partition: number, view: LogView | null): void {
     if (view === null) return;
     const { syncedEpoch, lastSeq } = view;
-    const truth = this.truth(partition);
-    truth.committedSeq = lastSeq;
-    for (let seq = 1; seq <= lastSeq; seq += 1) truth.committedEpochs.set(seq, syncedEpoch);
+    const canonicalLog = this.canonicalLog(partition);
+    canonicalLog.committedSeq = lastSeq;
+    for (let seq = 1; seq <= lastSeq; seq += 1) canonicalLog.committedEpochs.set(seq, syncedEpoch);
     this.logWritten(storeId, partition, view, []);
   }
 
@@ -259,14 +267,14 @@ export class ProtocolInvariants {
   }
 
   /** Checks that the latest configuration holds the entries that were just committed in an older epoch. */
-  private checkNewest(partition: number, truth: PartitionTruth, epoch: number): void {
-    const record = present(truth.configurations.get(epoch));
-    const seq = truth.committedSeq;
+  private checkLatest(partition: number, canonicalLog: PartitionTruth, epoch: number): void {
+    const record = present(canonicalLog.configurations.get(epoch));
+    const seq = canonicalLog.committedSeq;
     const holders = record.voters.filter(
-      ({ storeId }) => (truth.held.get(epoch)?.get(storeId) ?? -1) >= seq,
+      ({ storeId }) => (canonicalLog.held.get(epoch)?.get(storeId) ?? -1) >= seq,
     ).length;
-    const starts = truth.starts.get(epoch);
-    const differs = starts !== undefined && epochAt(starts, seq) !== truth.committedEpochs.get(seq);
+    const starts = canonicalLog.starts.get(epoch);
+    const differs = starts !== undefined && epochAt(starts, seq) !== canonicalLog.committedEpochs.get(seq);
     if (holders < Math.floor(record.voters.length / 2) + 1 || differs) {
       fail(
         `partition ${partition}: ${seq} was committed in an epoch before ${epoch}, which does not hold it`,
@@ -276,42 +284,45 @@ export class ProtocolInvariants {
 
   /** Checks that entries about to be applied to a table are committed. */
   applied(storeId: string, partition: number, entries: readonly Entry[]): void {
-    const truth = this.truth(partition);
-    if ((this.stores.get(storeId)?.get(partition)?.syncedEpoch ?? truth.startPosition) < truth.startPosition)
+    const canonicalLog = this.canonicalLog(partition);
+    if (
+      (this.stores.get(storeId)?.get(partition)?.syncedEpoch ?? canonicalLog.startPosition) <
+      canonicalLog.startPosition
+    )
       return;
     for (const { epoch, seq } of entries) {
-      if (truth.committedEpochs.get(seq) === epoch) continue;
+      if (canonicalLog.committedEpochs.get(seq) === epoch) continue;
       fail(`partition ${partition} of store ${storeId}: applied ${epoch}-${seq}, which is not committed`);
     }
   }
 
   /** Checks the in-memory state of a replica after a step of its worker process. */
-  believed(run: RunIdentity, belief: ReplicaBelief): void {
-    const truth = this.truth(belief.partition);
-    if (belief.syncedEpoch < truth.startPosition) return;
-    if (belief.commitSeq > truth.committedSeq) {
+  observeMemoryState(run: RunIdentity, state: ReplicaMemoryState): void {
+    const canonicalLog = this.canonicalLog(state.partition);
+    if (state.syncedEpoch < canonicalLog.startPosition) return;
+    if (state.commitSeq > canonicalLog.committedSeq) {
       fail(
-        `partition ${belief.partition} of ${run.id}: commit position is ${belief.commitSeq}, but only ${truth.committedSeq} is committed`,
+        `partition ${state.partition} of ${run.id}: commit position is ${state.commitSeq}, but only ${canonicalLog.committedSeq} is committed`,
       );
     }
-    if (belief.appliedSeq > belief.commitSeq) {
+    if (state.appliedSeq > state.commitSeq) {
       fail(
-        `partition ${belief.partition} of ${run.id}: applied ${belief.appliedSeq} beyond the commit position ${belief.commitSeq}`,
+        `partition ${state.partition} of ${run.id}: applied ${state.appliedSeq} beyond the commit position ${state.commitSeq}`,
       );
     }
-    if (belief.servingEpoch > 0) this.serves(run, belief, truth);
+    if (state.servingEpoch > 0) this.serves(run, state, canonicalLog);
   }
 
-  private serves(run: RunIdentity, belief: ReplicaBelief, truth: PartitionTruth): void {
-    const { partition, servingEpoch } = belief;
-    const owner = truth.serving.get(servingEpoch);
+  private serves(run: RunIdentity, state: ReplicaMemoryState, canonicalLog: PartitionTruth): void {
+    const { partition, servingEpoch } = state;
+    const owner = canonicalLog.serving.get(servingEpoch);
     if (owner === run.runId) {
-      if (belief.promisedEpoch > servingEpoch)
+      if (state.promisedEpoch > servingEpoch)
         fail(`partition ${partition} of ${run.id}: serves below its promise`);
       return;
     }
     if (owner !== undefined) fail(`partition ${partition}: two primaries serve in epoch ${servingEpoch}`);
-    const record = truth.configurations.get(servingEpoch);
+    const record = canonicalLog.configurations.get(servingEpoch);
     const { primary } = record ?? {};
     if (primary === undefined)
       fail(`partition ${partition} of ${run.id}: serves in an epoch that is not in the ring`);
@@ -320,13 +331,13 @@ export class ProtocolInvariants {
         `partition ${partition} of ${run.id}: serves in epoch ${servingEpoch}, which has a different primary`,
       );
     }
-    if (belief.promisedEpoch > servingEpoch)
+    if (state.promisedEpoch > servingEpoch)
       fail(`partition ${partition} of ${run.id}: serves below its promise`);
-    truth.serving.set(servingEpoch, run.runId);
+    canonicalLog.serving.set(servingEpoch, run.runId);
   }
 
   /** Records log corruption: the replica may lose entries, but must keep its promise. */
-  logDamaged(storeId: string, partition: number): void {
+  logCorrupted(storeId: string, partition: number): void {
     const replicas = this.stores.get(storeId);
     const before = replicas?.get(partition);
     if (before !== undefined) replicas?.set(partition, { ...before, syncedEpoch: 0, lastSeq: 0 });
@@ -350,10 +361,10 @@ export class ProtocolInvariants {
     this.stores = stores;
   }
 
-  private truth(partition: number): PartitionTruth {
-    let truth = this.partitions.get(partition);
-    if (truth === undefined) {
-      truth = {
+  private canonicalLog(partition: number): PartitionTruth {
+    let canonicalLog = this.partitions.get(partition);
+    if (canonicalLog === undefined) {
+      canonicalLog = {
         configurations: new Map(),
         starts: new Map(),
         held: new Map(),
@@ -364,8 +375,8 @@ export class ProtocolInvariants {
         serving: new Map(),
         startPosition: 0,
       };
-      this.partitions.set(partition, truth);
+      this.partitions.set(partition, canonicalLog);
     }
-    return truth;
+    return canonicalLog;
   }
 }

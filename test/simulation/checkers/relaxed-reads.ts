@@ -7,8 +7,8 @@ import {
   byKey,
   compareVersions,
   isLinearizable,
-  mergeTries,
-  versionText,
+  mergeAttempts,
+  formatVersion,
   type Finding,
   type HistoryCall,
   type ReadCall,
@@ -21,7 +21,7 @@ export function checkRelaxedReads(
   isCommitted: (partition: number, version: Version) => boolean,
 ): Finding {
   for (const [key, calls] of byKey(history)) {
-    const merged = mergeTries(calls).calls;
+    const merged = mergeAttempts(calls).calls;
     const writes = merged.filter((call): call is WriteCall => call.kind !== 'read');
     for (const call of merged) {
       if (call.kind !== 'read') continue;
@@ -40,7 +40,7 @@ function checkSeen(
 ): Finding {
   const { result } = call;
   if (result.type !== 'found') return undefined;
-  const text = versionText(result.version);
+  const text = formatVersion(result.version);
   const tries = writes.filter((write) => write.kind === 'put' && write.value === result.value);
   if (tries.length === 0) return `read ${call.id} saw a value that was never written: ${result.value}`;
   if (tries.every((write) => write.invokedAt > call.returnedAt))
@@ -53,7 +53,7 @@ function checkSeen(
 function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
   const { minVersion, result } = call;
   if (minVersion === null || result.type === 'failed') return undefined;
-  let newest: WriteCall | null = null;
+  let latest: WriteCall | null = null;
   let newestVersion: Version = { epoch: 0, seq: 0 };
   for (const write of writes) {
     if (write.result.type !== 'applied') continue;
@@ -61,14 +61,14 @@ function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
     // After a full restore, new writes can have lower versions than a client has already seen.
     if (write.returnedAt > call.invokedAt && compareVersions(version, minVersion) !== 0) continue;
     if (compareVersions(version, minVersion) > 0 || compareVersions(version, newestVersion) <= 0) continue;
-    newest = write;
+    latest = write;
     newestVersion = version;
   }
-  if (newest === null) return undefined;
-  const least = versionText(newestVersion);
+  if (latest === null) return undefined;
+  const least = formatVersion(newestVersion);
   if (result.type === 'found') {
     if (compareVersions(result.version, newestVersion) >= 0) return undefined;
-    return `read ${call.id} with at least ${versionText(minVersion)} saw ${versionText(result.version)}, older than ${least}`;
+    return `read ${call.id} with at least ${formatVersion(minVersion)} saw ${formatVersion(result.version)}, older than ${least}`;
   }
   const mayBeDeleted = writes.some(
     (write) =>
@@ -79,5 +79,5 @@ function checkAge(call: ReadCall, writes: readonly WriteCall[]): Finding {
   );
   return mayBeDeleted
     ? undefined
-    : `read ${call.id} with at least ${versionText(minVersion)} missed ${least}`;
+    : `read ${call.id} with at least ${formatVersion(minVersion)} missed ${least}`;
 }

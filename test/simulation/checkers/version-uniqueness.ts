@@ -3,32 +3,32 @@
  * version of a lost value would conclude that the key is unchanged.
  */
 import type { Version } from '../../../core/protocol/model/operation.js';
-import { versionText, type Finding, type HistoryCall } from './history.js';
+import { formatVersion, type Finding, type HistoryCall } from './history.js';
 
 /**
  * Compares `history` with `lost`, the calls made after the point in time to which the cluster was restored.
  */
-export function checkVersionsAcrossLives(
+export function checkVersionUniqueness(
   lost: readonly HistoryCall[],
   history: readonly HistoryCall[],
 ): Finding {
-  const told = new Map<string, string>();
+  const observed = new Map<string, string>();
   for (const call of lost) {
     const seen = seenOf(call);
-    if (seen !== null) told.set(placeOf(call, seen.version), seen.what);
+    if (seen !== null) observed.set(placeOf(call, seen.version), seen.what);
   }
   for (const call of history) {
     const seen = seenOf(call);
     if (seen === null) continue;
-    const before = told.get(placeOf(call, seen.version));
+    const before = observed.get(placeOf(call, seen.version));
     if (before === undefined || before === seen.what) continue;
-    return `version ${versionText(seen.version)} was ${before} and is ${seen.what} after a full restore`;
+    return `version ${formatVersion(seen.version)} was ${before} and is ${seen.what} after a full restore`;
   }
   return undefined;
 }
 
 function placeOf({ partition }: HistoryCall, version: Version): string {
-  return `${partition} ${versionText(version)}`;
+  return `${partition} ${formatVersion(version)}`;
 }
 
 function seenOf(call: HistoryCall): { version: Version; what: string } | null {

@@ -13,8 +13,8 @@ import {
   byKey,
   compareVersions,
   isLinearizable,
-  mergeTries,
-  versionText,
+  mergeAttempts,
+  formatVersion,
   type Finding,
   type HistoryCall,
   type WriteCall,
@@ -32,7 +32,7 @@ interface KnownWrite {
 
 export function checkVersions(history: readonly HistoryCall[]): Finding {
   for (const [key, calls] of byKey(history)) {
-    const merged = mergeTries(calls);
+    const merged = mergeAttempts(calls);
     const finding = merged.finding ?? new KeyChecker(merged.calls).check();
     if (finding !== undefined) return `key ${key}: ${finding}`;
   }
@@ -66,14 +66,14 @@ class KeyChecker {
     for (const call of this.calls) {
       if (call.kind === 'read' || call.result.type !== 'applied') continue;
       const { version } = call.result;
-      const text = versionText(version);
+      const text = formatVersion(version);
       if (known.has(text)) return `version ${text} was assigned to two writes`;
       known.set(text, { version, value: call.kind === 'put' ? call.value : null, call });
     }
     for (const call of this.calls) {
       if (call.kind !== 'read' || call.result.type !== 'found') continue;
       const { version, value } = call.result;
-      const text = versionText(version);
+      const text = formatVersion(version);
       const writer = byValue.get(value);
       if (writer === undefined) return `read ${call.id} saw a value that was never written: ${value}`;
       if (writer.result.type === 'notApplied') return `read ${call.id} saw ${value}, which was not applied`;
@@ -82,7 +82,7 @@ class KeyChecker {
       const write = known.get(text);
       if (write === undefined) {
         if (writer.result.type === 'applied') {
-          return `${value} was written as ${versionText(writer.result.version)} and read as ${text}`;
+          return `${value} was written as ${formatVersion(writer.result.version)} and read as ${text}`;
         }
         known.set(text, { version, value, call: writer });
       } else if (write.value !== value) {
@@ -100,7 +100,7 @@ class KeyChecker {
       if (value === null) continue;
       const other = versions.get(value);
       if (other !== undefined) {
-        return `${value} was applied twice: as ${versionText(other)} and ${versionText(version)}`;
+        return `${value} was applied twice: as ${formatVersion(other)} and ${formatVersion(version)}`;
       }
       versions.set(value, version);
     }
@@ -139,7 +139,7 @@ class KeyChecker {
     switch (result.type) {
       case 'applied': {
         if (compareVersions(result.version, least) > 0) return result.version;
-        return `write ${call.id} became ${versionText(result.version)} after ${versionText(least)} had been returned`;
+        return `write ${call.id} became ${formatVersion(result.version)} after ${formatVersion(least)} had been returned`;
       }
       case 'found':
         return this.positionOfSeen(call, result.version, least);
@@ -155,9 +155,9 @@ class KeyChecker {
   }
 
   private positionOfSeen(call: HistoryCall, version: Version, least: Version): Version | string {
-    const text = versionText(version);
+    const text = formatVersion(version);
     if (compareVersions(version, least) < 0) {
-      return `call ${call.id} saw ${text} after ${versionText(least)} had been returned`;
+      return `call ${call.id} saw ${text} after ${formatVersion(least)} had been returned`;
     }
     const writer = this.byVersion.get(text)?.call ?? null;
     if (writer !== null && writer.invokedAt > call.returnedAt) {
@@ -173,7 +173,7 @@ class KeyChecker {
     if ((before?.value ?? null) === null) return least;
     const next = this.writes.slice(at).find((write) => write.value === null);
     if (next === undefined)
-      return `call ${call.id} saw the key absent after ${versionText(least)} had been returned`;
+      return `call ${call.id} saw the key absent after ${formatVersion(least)} had been returned`;
     if (next.call !== null && next.call.invokedAt > call.returnedAt) {
       return `call ${call.id} saw the key absent before it was deleted`;
     }
@@ -203,10 +203,10 @@ class KeyChecker {
       // Otherwise a write with an unknown outcome may directly precede this one.
       if (this.firstUnknownAt > call.returnedAt) {
         if (call.kind === 'put' && call.result.created === !wasAbsent) {
-          return `write ${call.id} reported ${wasAbsent ? 'replaced' : 'created'} after ${versionText(current)}`;
+          return `write ${call.id} reported ${wasAbsent ? 'replaced' : 'created'} after ${formatVersion(current)}`;
         }
         if (!preconditionMatches(call.precondition, current)) {
-          return `write ${call.id} was applied although its precondition fails for ${versionText(current)}`;
+          return `write ${call.id} was applied although its precondition fails for ${formatVersion(current)}`;
         }
       }
     }
@@ -214,9 +214,9 @@ class KeyChecker {
       if (call.kind === 'read' || call.result.type !== 'preconditionFailed') continue;
       const { current } = call.result;
       if (preconditionMatches(call.precondition, current)) {
-        return `write ${call.id} failed although its precondition holds for ${versionText(current)}`;
+        return `write ${call.id} failed although its precondition holds for ${formatVersion(current)}`;
       }
-      const seen = current === null ? undefined : this.byVersion.get(versionText(current));
+      const seen = current === null ? undefined : this.byVersion.get(formatVersion(current));
       if (call.kind === 'put' && seen?.value === call.value) {
         return `request ${call.id} failed because its own first attempt had been applied`;
       }

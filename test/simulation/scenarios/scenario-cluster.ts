@@ -21,15 +21,15 @@ import type { Precondition, Version } from '../../../core/protocol/model/operati
 import { noApplications } from '../applications/application-profile.js';
 import { keyBytes } from '../client.js';
 import { Coverage } from '../coverage.js';
-import { differenceFromWhole } from '../recovery.js';
-import { versionText, type HistoryCall, type ReadCall, type WriteCall } from '../checkers/history.js';
+import { findRecoveryObstacle } from '../recovery.js';
+import { formatVersion, type HistoryCall, type ReadCall, type WriteCall } from '../checkers/history.js';
 import { present } from '../present.js';
 import { neverSet, quietNetwork, quietRingStore, type Profile } from '../profile.js';
 import { Random } from '../random.js';
 import type { WorkerNode, WorkerRun } from '../worker-node.js';
 import { World } from '../world.js';
 
-const wholeBoundMs = 60_000;
+const recoveryBoundMs = 60_000;
 
 function scenarioProfile(sizes: Map<string, number>): Profile {
   const limits = {
@@ -94,7 +94,7 @@ function versionOf(text: string): Version {
 export class ScenarioCluster {
   private world: World | null = null;
   private readonly random = new Random(1, 'scenario');
-  private readonly told: string[] = [];
+  private readonly output: string[] = [];
 
   history(): HistoryCall[] {
     return this.world?.disaster.withoutLost(this.world.history).kept ?? [];
@@ -106,24 +106,24 @@ export class ScenarioCluster {
 
   /** Executes a command. Returns its output, followed by the results of completed background requests. */
   execute(line: string): string[] {
-    const [command = '', ...words] = line.split(/\s+/);
-    const printed = this.run(command, words, line);
-    return [...printed, ...this.told.splice(0)];
+    const [command = '', ...args] = line.split(/\s+/);
+    const printed = this.run(command, args, line);
+    return [...printed, ...this.output.splice(0)];
   }
 
-  private run(command: string, words: string[], line: string): string[] {
-    if (command === 'cluster') return this.create(words);
+  private run(command: string, args: string[], line: string): string[] {
+    if (command === 'cluster') return this.create(args);
     const background = command.startsWith('&');
     const name = background ? command.slice(1) : command;
     if (name === 'put' || name === 'get' || name === 'delete') {
-      return this.call(name, words, background ? line.slice(1) : null);
+      return this.call(name, args, background ? line.slice(1) : null);
     }
-    return this.control(name, words) ?? this.strike(name, words) ?? this.disturb(name, words);
+    return this.control(name, args) ?? this.inject(name, args) ?? this.disturb(name, args);
   }
 
-  private create(words: string[]): string[] {
+  private create(args: string[]): string[] {
     const sizes = new Map(
-      words.map((word) => word.split('=')).map(([name = '', value]) => [name, Number(value)]),
+      args.map((word) => word.split('=')).map(([name = '', value]) => [name, Number(value)]),
     );
     const profile = scenarioProfile(sizes);
     this.world = new World({
@@ -133,7 +133,7 @@ export class ScenarioCluster {
       trace: null,
     });
     this.world.start();
-    return this.awaitWhole();
+    return this.waitForRecovery();
   }
 
   get cluster(): World {
@@ -144,33 +144,33 @@ export class ScenarioCluster {
     this.cluster.scheduler.runUntil(this.cluster.scheduler.now + ms);
   }
 
-  private awaitWhole(): string[] {
-    for (let waited = 0; waited < wholeBoundMs; waited += 100) {
-      if (differenceFromWhole(this.cluster) === undefined) return ['recovered'];
+  private waitForRecovery(): string[] {
+    for (let waited = 0; waited < recoveryBoundMs; waited += 100) {
+      if (findRecoveryObstacle(this.cluster) === undefined) return ['recovered'];
       this.pass(100);
     }
-    return [`not recovered: ${differenceFromWhole(this.cluster) ?? ''}`];
+    return [`not recovered: ${findRecoveryObstacle(this.cluster) ?? ''}`];
   }
 
   private node(word: string | undefined): WorkerNode {
     return present(this.cluster.node(`w${word ?? ''}`));
   }
 
-  private call(kind: 'put' | 'get' | 'delete', words: string[], background: string | null): string[] {
-    const answers: string[] = [];
+  private call(kind: 'put' | 'get' | 'delete', args: string[], background: string | null): string[] {
+    const responses: string[] = [];
     const done = (text: string) => {
-      answers.push(text);
-      if (background !== null) this.told.push(`(${background}) ${text}`);
+      responses.push(text);
+      if (background !== null) this.output.push(`(${background}) ${text}`);
     };
-    const [where = '', key = '', ...rest] = words;
+    const [where = '', key = '', ...rest] = args;
     // `1old` selects the older of worker 1's two duplicate processes.
     const run = where.endsWith('old') ? this.node(where.slice(0, -3)).olderTwin : this.node(where).run;
     if (run === null) return ['connection refused'];
     if (kind === 'get') this.read(run, key, rest, done);
     else this.write(run, kind, key, rest, done);
     if (background !== null) return ['started'];
-    while (answers.length === 0) this.pass(1);
-    return answers;
+    while (responses.length === 0) this.pass(1);
+    return responses;
   }
 
   private read(run: WorkerRun, key: string, rest: string[], done: (text: string) => void): void {
@@ -204,38 +204,38 @@ export class ScenarioCluster {
       result: { type: 'unknown' },
     };
     // A single attempt: scenarios issue retries explicitly.
-    present(this.cluster.clients[0]).write(call, Infinity, (answered) => done(writeText(answered)), run);
+    present(this.cluster.clients[0]).write(call, Infinity, (result) => done(writeText(result)), run);
   }
 
-  private control(command: string, words: string[]): string[] | null {
+  private control(command: string, args: string[]): string[] | null {
     const world = this.cluster;
     const controller = present(world.controllers[0]);
     switch (command) {
       case 'run':
-        this.pass(Number(words[0]));
+        this.pass(Number(args[0]));
         return ['ok'];
       case 'recovered':
-        return this.awaitWhole();
+        return this.waitForRecovery();
       case 'status':
         return this.status();
       case 'rows':
-        return this.rows(this.node(words[0]));
+        return this.rows(this.node(args[0]));
       case 'accept':
         return this.accept();
       case 'retained':
-        return [`${world.keptStores.size} stores are retained`];
+        return [`${world.retainedStores.size} stores are retained`];
       case 'controller':
-        if (words[0] === 'stop') controller.stop();
+        if (args[0] === 'stop') controller.stop();
         else controller.start();
         return ['ok'];
       case 'store':
-        world.ringStore.setUnreachable(words[0] === 'down');
+        world.ringStore.setUnreachable(args[0] === 'down');
         return ['ok'];
       case 'drain':
       case 'remove':
       case 'stay': {
-        const wish = command === 'drain' ? 'restart' : command;
-        world.setWish(this.node(words[0]), wish);
+        const desiredState = command === 'drain' ? 'restart' : command;
+        world.setDesiredState(this.node(args[0]), desiredState);
         return ['ok'];
       }
       default:
@@ -255,8 +255,8 @@ export class ScenarioCluster {
     return [`accepted: ${loss.message}`];
   }
 
-  private strike(command: string, words: string[]): string[] | null {
-    const nodes = words.filter((word) => this.cluster.node(`w${word}`)).map((word) => this.node(word));
+  private inject(command: string, args: string[]): string[] | null {
+    const nodes = args.filter((word) => this.cluster.node(`w${word}`)).map((word) => this.node(word));
     const first = nodes[0];
     switch (command) {
       case 'crash':
@@ -270,7 +270,7 @@ export class ScenarioCluster {
         return ['ok'];
       case 'pause':
       case 'suspend':
-        first?.run?.process.pause(Number(words[1]), command === 'suspend' ? 'monotonic' : 'process');
+        first?.run?.process.pause(Number(args[1]), command === 'suspend' ? 'monotonic' : 'process');
         return ['ok'];
       case 'twin':
         if (first !== undefined) this.twin(first);
@@ -286,7 +286,7 @@ export class ScenarioCluster {
         nodes.forEach((node) => (node.disk.full = command === 'full'));
         return ['ok'];
       case 'corrupt':
-        return [first?.disk.engine.damageRow(this.random) === true ? 'a row is corrupted' : 'no row'];
+        return [first?.disk.engine.corruptRow(this.random) === true ? 'a row is corrupted' : 'no row'];
       case 'leave':
         first?.run?.process.enter(() => first.run?.worker.leave());
         return ['ok'];
@@ -301,7 +301,7 @@ export class ScenarioCluster {
     node.startTwin(this.cluster.newDisk(engine));
   }
 
-  private disturb(command: string, words: string[]): string[] {
+  private disturb(command: string, args: string[]): string[] {
     const { network, nodes } = this.cluster;
     const place = (word: string) => (word === 'c' ? 'c1' : `w${word}`);
     const everyone = [...nodes.map(({ id }) => id), 'c1'];
@@ -312,13 +312,13 @@ export class ScenarioCluster {
     if (command === 'heal') {
       network.heal();
     } else if (command === 'isolate') {
-      const alone = place(words[0] ?? '');
+      const alone = place(args[0] ?? '');
       for (const other of everyone) if (other !== alone) blockBoth(alone, other);
     } else if (command === 'one-way') {
-      const [from = '', to = ''] = (words[0] ?? '').split('>');
+      const [from = '', to = ''] = (args[0] ?? '').split('>');
       network.block(place(from), place(to));
     } else if (command === 'partition') {
-      const sides = (words[0] ?? '').split('|').map((side) => side.split(',').map(place));
+      const sides = (args[0] ?? '').split('|').map((side) => side.split(',').map(place));
       const [left = [], right = []] = sides;
       for (const one of left) for (const other of right) blockBoth(one, other);
     } else {
@@ -360,15 +360,15 @@ function preconditionOf(word: string | undefined): Precondition {
 }
 
 function readText({ result }: ReadCall): string {
-  if (result.type === 'found') return `${result.value} ${versionText(result.version)}`;
+  if (result.type === 'found') return `${result.value} ${formatVersion(result.version)}`;
   return result.type;
 }
 
 function writeText({ result }: WriteCall): string {
   if (result.type === 'applied') {
-    return `applied ${versionText(result.version)}${result.created ? ' created' : ''}`;
+    return `applied ${formatVersion(result.version)}${result.created ? ' created' : ''}`;
   }
   if (result.type === 'preconditionFailed')
-    return `precondition failed, current ${versionText(result.current)}`;
+    return `precondition failed, current ${formatVersion(result.current)}`;
   return result.type;
 }

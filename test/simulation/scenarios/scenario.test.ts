@@ -3,8 +3,8 @@ import { describe, expect, it } from '@jest/globals';
 import { runScenario } from './scenario.js';
 
 // Compiled tests run from dist/, but the scenario files stay in the source tree.
-const folder = new URL('../../../../test/simulation/scenarios/', import.meta.url);
-const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
+const directory = new URL('../../../../test/simulation/scenarios/', import.meta.url);
+const names = readdirSync(directory).filter((name) => name.endsWith('.txt'));
 
 describe('scenarios', () => {
   it('finds the scenario files', () => {
@@ -12,7 +12,7 @@ describe('scenarios', () => {
   });
 
   it.each(names)('%s', (name) => {
-    const file = new URL(name, folder);
+    const file = new URL(name, directory);
     const text = readFileSync(file, 'utf8');
     const now = runScenario(text);
     // KVORUM_REWRITE=1 accepts the current transcripts as the expected ones. Review the diff afterwards.

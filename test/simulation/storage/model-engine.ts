@@ -24,7 +24,7 @@ import { ModelLog } from './model-log.js';
 import { readModelRange } from './model-range.js';
 import { valueText } from './value-text.js';
 import {
-  adoptStage,
+  installStagedSnapshot,
   applyEntry,
   copyTable,
   keyText,
@@ -33,7 +33,7 @@ import {
   partitionOfTable,
   stageChunk,
   tableBytes,
-  type ModelReply,
+  type ModelIdempotencyRecord,
   type ModelRow,
   type ModelTablePartition,
   type ModelTableState,
@@ -51,7 +51,7 @@ import type {
 
 interface OpenCopy {
   rows: ModelRow[];
-  replies: ModelReply[];
+  replies: ModelIdempotencyRecord[];
   logTime: number;
   next: number;
 }
@@ -67,8 +67,8 @@ export class ModelEngine implements StorageEngine {
   /** The table as of the last checkpoint; `unsynced` holds the writes since then. */
   private synced: ModelTableState = { storeId: '', partitions: new Map() };
   private unsynced: ((table: ModelTableState) => void)[] = [];
-  private readonly copies = new Map<number, OpenCopy>();
-  private copyHandle = 0;
+  private readonly snapshots = new Map<number, OpenCopy>();
+  private snapshotHandle = 0;
   /** Whether the table may contain a corrupt row. */
   private corrupt = false;
   /** The sequence number of an entry that the next start will find corrupt, by partition. */
@@ -138,26 +138,26 @@ export class ModelEngine implements StorageEngine {
 
   openSnapshot(partition: number): { handle: number; atSeq: number } {
     const found = partitionOfTable(this.table, partition);
-    this.copyHandle += 1;
-    this.copies.set(this.copyHandle, {
+    this.snapshotHandle += 1;
+    this.snapshots.set(this.snapshotHandle, {
       rows: [...found.rows.values()],
       replies: [...found.replies.values()],
       logTime: found.logTime,
       next: 0,
     });
-    return { handle: this.copyHandle, atSeq: found.appliedSeq };
+    return { handle: this.snapshotHandle, atSeq: found.appliedSeq };
   }
 
-  readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean } {
-    const copy = this.copies.get(handle);
+  readSnapshot(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean } {
+    const copy = this.snapshots.get(handle);
     if (copy === undefined) throw new AssertionError('a snapshot must be open to be read');
     const packed = packContents(copy, copy.next, bytesMax);
     copy.next = packed.next;
     return { rows: packed.rows, last: packed.last };
   }
 
-  closeCopy(handle: number): void {
-    this.copies.delete(handle);
+  closeSnapshot(handle: number): void {
+    this.snapshots.delete(handle);
   }
 
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed' {
@@ -171,7 +171,7 @@ export class ModelEngine implements StorageEngine {
   }
 
   installSnapshot(partition: number, stageNumber: number): number {
-    this.write((table) => adoptStage(partitionOfTable(table, partition), stageNumber));
+    this.write((table) => installStagedSnapshot(partitionOfTable(table, partition), stageNumber));
     this.checkpoint();
     return partitionOfTable(this.table, partition).logTime;
   }
@@ -223,7 +223,7 @@ export class ModelEngine implements StorageEngine {
         found.stage?.number === snapshotNumber &&
         (found.stage.complete || !isRuleEnabled('snapshot-before-log'))
       ) {
-        adoptStage(found, snapshotNumber);
+        installStagedSnapshot(found, snapshotNumber);
       } else if (isRuleEnabled('snapshot-before-log')) {
         return `the table lacks snapshot ${snapshotNumber}`;
       } else {
@@ -252,7 +252,7 @@ export class ModelEngine implements StorageEngine {
       bootCount: log.bootCount,
       leaseMs: log.leaseMs,
       ring: log.ring?.slice() ?? null,
-      home: log.home,
+      home: log.deploymentId,
       runs: log.runs.map((run) => ({ ...run })),
       peerRuns: log.peerBoots.all().map((run) => ({ ...run })),
       replicas: log.partitions().map((partition) => this.recoveredReplica(present(log.replica(partition)))),
@@ -286,7 +286,7 @@ export class ModelEngine implements StorageEngine {
   }
 
   end(ending: Ending, random: Random): LostWrites | null {
-    this.copies.clear();
+    this.snapshots.clear();
     if (ending === 'killed' || this.unsynced.length === 0) return null;
     const kept = random.pick([0, this.unsynced.length, random.integer(0, this.unsynced.length)]);
     const outcome = kept === 0 ? 'lost' : kept === this.unsynced.length ? 'kept' : 'torn';
@@ -313,11 +313,11 @@ export class ModelEngine implements StorageEngine {
 
   wipe(): void {
     this.log = null;
-    this.copies.clear();
+    this.snapshots.clear();
     this.corruptSeqs.clear();
   }
 
-  damageRow(random: Random): boolean {
+  corruptRow(random: Random): boolean {
     const candidates = [...this.table.partitions.values()].filter(({ rows }) => rows.size > 0);
     if (candidates.length === 0) return false;
     const { rows } = random.pick(candidates);
@@ -328,7 +328,7 @@ export class ModelEngine implements StorageEngine {
     return true;
   }
 
-  damageLog(random: Random): number | null {
+  corruptLog(random: Random): number | null {
     const replicas = (this.log?.partitions() ?? []).map((partition) => present(this.log?.replica(partition)));
     const candidates = replicas.filter(({ index: places, baseSeq }) => places.lastSeq > baseSeq);
     if (candidates.length === 0) return null;

@@ -32,7 +32,7 @@ export class ModelLog implements LogTransaction {
   ringVersion = 0;
   ring: Uint8Array | null = null;
   worker = '';
-  home = '';
+  deploymentId = '';
   runs: BootRecord[] = [];
   position = 0;
   readonly peerBoots = new PeerBootHistory();
@@ -63,7 +63,7 @@ export class ModelLog implements LogTransaction {
     copy.ringVersion = this.ringVersion;
     copy.ring = this.ring;
     copy.worker = this.worker;
-    copy.home = this.home;
+    copy.deploymentId = this.deploymentId;
     copy.runs = [...this.runs];
     copy.position = this.position;
     copy.nextId = this.nextId;
@@ -169,8 +169,8 @@ export class ModelLog implements LogTransaction {
     this.leaseMs = Math.max(this.leaseMs, leaseMs);
   }
 
-  saveDeploymentId(home: string): void {
-    this.home = home;
+  saveDeploymentId(deploymentId: string): void {
+    this.deploymentId = deploymentId;
   }
 
   savePeerBoot(run: PeerBoot): void {

@@ -34,14 +34,14 @@ export interface ModelRow {
   corrupt: boolean;
 }
 
-export interface ModelReply extends IdempotencyRecord {
+export interface ModelIdempotencyRecord extends IdempotencyRecord {
   logTime: number;
 }
 
 export interface ModelContents {
   rows: Map<string, ModelRow>;
   /** The idempotency records, in log order. */
-  replies: Map<string, ModelReply>;
+  replies: Map<string, ModelIdempotencyRecord>;
   /** The log time of the latest entry. */
   logTime: number;
 }
@@ -165,7 +165,7 @@ function prune(partition: ModelTablePartition, logTime: number, limits: Limits):
  * records.
  */
 export function packContents(
-  contents: { rows: ModelRow[]; replies: ModelReply[]; logTime: number },
+  contents: { rows: ModelRow[]; replies: ModelIdempotencyRecord[]; logTime: number },
   rowsFrom: number,
   bytesMax: number,
 ): { rows: Uint8Array; next: number; last: boolean } {
@@ -234,7 +234,7 @@ export function stageChunk(partition: ModelTablePartition, chunk: StagedChunk): 
 }
 
 /** Installs the staged snapshot if its number is `stageNumber`. */
-export function adoptStage(partition: ModelTablePartition, stageNumber: number): void {
+export function installStagedSnapshot(partition: ModelTablePartition, stageNumber: number): void {
   const stage = partition.stage;
   if (stage?.number !== stageNumber) return;
   partition.rows = stage.rows;

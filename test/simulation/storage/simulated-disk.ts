@@ -35,7 +35,7 @@ interface Submission {
 /** The size that an unlimited disk reports. */
 const plentyBytes = 1e9;
 /** Free fraction of a nearly full disk: below the 5% reserve, but above the minimum that deletions need. */
-const littleRoom = 0.04;
+const lowSpace = 0.04;
 
 /** Called after each durable commit. */
 export type DiskObserver = (commands: LogCommand[], results: LogResult[]) => void;
@@ -70,7 +70,7 @@ export class SimulatedDisk {
     const nothing = { emptyInTableBytes: 0, emptyInLogBytes: 0, keptInLogBytes: 0, quarantined: [] };
     const space = this.files?.space() ?? { freeBytes: plentyBytes, totalBytes: plentyBytes, ...nothing };
     if (!this.full && !this.low) return space;
-    const freeBytes = this.full ? 0 : littleRoom * space.totalBytes;
+    const freeBytes = this.full ? 0 : lowSpace * space.totalBytes;
     return { ...space, ...nothing, freeBytes: Math.min(space.freeBytes, freeBytes) };
   }
 
@@ -168,8 +168,8 @@ export class SimulatedDisk {
       checkpoint: (done) => later('checkpoint', () => done(engine.checkpoint())),
       openSnapshot: (partition, done) => later('snapshot open', () => done(engine.openSnapshot(partition))),
       readSnapshot: (handle, bytesMax, done) =>
-        later('snapshot read', () => done(engine.readCopy(handle, bytesMax))),
-      closeSnapshot: (handle) => later('snapshot close', () => engine.closeCopy(handle)),
+        later('snapshot read', () => done(engine.readSnapshot(handle, bytesMax))),
+      closeSnapshot: (handle) => later('snapshot close', () => engine.closeSnapshot(handle)),
       stage: (partition, stage, done) =>
         later('stage', () => {
           const fits = this.takes('rows', this.files?.takeRows(stage.rows.length));

@@ -17,7 +17,7 @@ import type { PartitionSnapshotReader } from '../../../node/storage/table/partit
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { freePageBytes } from '../../../node/storage/table/table-vacuum.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
-import { spoilEntry } from '../../integration/storage/entries.js';
+import { corruptEntry } from '../../integration/storage/entries.js';
 import type { Random } from '../random.js';
 import type {
   Ending,
@@ -41,15 +41,15 @@ type RowColumns = [key: Uint8Array, epoch: number, seq: number, value: Uint8Arra
 const rowsOfPartition = `SELECT key, epoch, seq, value FROM rows
   WHERE slot = (SELECT slot FROM replicas WHERE partition = ?)`;
 
-export class ShippingEngine implements StorageEngine {
+export class SqliteEngine implements StorageEngine {
   private log: LogFile | null = null;
   private table: TableFile | null = null;
   private databases: { log: Database.Database; table: Database.Database };
   /** The table as of the last sync. */
   private syncedTable: Buffer | null = null;
   private unsynced = false;
-  private readonly copies = new Map<number, PartitionSnapshotReader>();
-  private copyHandle = 0;
+  private readonly snapshots = new Map<number, PartitionSnapshotReader>();
+  private snapshotHandle = 0;
   /** Whether the table may contain a corrupt row. */
   private corrupt = false;
   /** Partitions with an entry that the next start will find corrupt. */
@@ -112,20 +112,20 @@ export class ShippingEngine implements StorageEngine {
 
   openSnapshot(partition: number): { handle: number; atSeq: number } {
     const copy = this.openTable().openSnapshot(partition);
-    this.copyHandle += 1;
-    this.copies.set(this.copyHandle, copy);
-    return { handle: this.copyHandle, atSeq: copy.atSeq };
+    this.snapshotHandle += 1;
+    this.snapshots.set(this.snapshotHandle, copy);
+    return { handle: this.snapshotHandle, atSeq: copy.atSeq };
   }
 
-  readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean } {
-    const copy = this.copies.get(handle);
+  readSnapshot(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean } {
+    const copy = this.snapshots.get(handle);
     assert(copy !== undefined, 'a snapshot must be open to be read');
     return copy.read(bytesMax);
   }
 
-  closeCopy(handle: number): void {
-    this.copies.get(handle)?.close();
-    this.copies.delete(handle);
+  closeSnapshot(handle: number): void {
+    this.snapshots.get(handle)?.close();
+    this.snapshots.delete(handle);
   }
 
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed' {
@@ -166,8 +166,8 @@ export class ShippingEngine implements StorageEngine {
   }
 
   end(ending: Ending, random: Random): LostWrites | null {
-    for (const copy of this.copies.values()) copy.close();
-    this.copies.clear();
+    for (const copy of this.snapshots.values()) copy.close();
+    this.snapshots.clear();
     if (ending === 'killed' || !this.unsynced || this.syncedTable === null) return null;
     if (random.chance(0.3)) return 'kept';
     this.databases.table.close();
@@ -202,13 +202,13 @@ export class ShippingEngine implements StorageEngine {
   }
 
   private close(): void {
-    for (const copy of this.copies.values()) copy.close();
-    this.copies.clear();
+    for (const copy of this.snapshots.values()) copy.close();
+    this.snapshots.clear();
     this.databases.log.close();
     this.databases.table.close();
   }
 
-  damageRow(random: Random): boolean {
+  corruptRow(random: Random): boolean {
     const database = this.databases.table;
     // A wiped disk has no schema until it is opened.
     if (database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'rows'").get() === undefined) return false;
@@ -224,12 +224,12 @@ export class ShippingEngine implements StorageEngine {
     return true;
   }
 
-  damageLog(random: Random): number | null {
+  corruptLog(random: Random): number | null {
     const replicas = (this.log?.summaries() ?? []).filter(({ lastSeq, baseSeq }) => lastSeq > baseSeq);
     if (replicas.length === 0) return null;
     const { partition, lastSeq, baseSeq } = random.pick(replicas);
     // Large entries that span several blocks are skipped.
-    if (!spoilEntry(this.databases.log, partition, random.integer(baseSeq + 1, lastSeq))) return null;
+    if (!corruptEntry(this.databases.log, partition, random.integer(baseSeq + 1, lastSeq))) return null;
     this.corruptLogs.add(partition);
     return partition;
   }

@@ -80,8 +80,8 @@ export interface StorageEngine {
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;
   checkpoint(): AppliedPosition[];
   openSnapshot(partition: number): { handle: number; atSeq: number };
-  readCopy(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean };
-  closeCopy(handle: number): void;
+  readSnapshot(handle: number, bytesMax: number): { rows: Uint8Array; last: boolean };
+  closeSnapshot(handle: number): void;
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed';
   /** Installs a staged snapshot, and returns the log time of its latest entry. */
   installSnapshot(partition: number, stageNumber: number): number;
@@ -99,13 +99,13 @@ export interface StorageEngine {
   /** Deletes the files. */
   wipe(): void;
   /** Corrupts the value of one table row. Returns false if there are no rows. */
-  damageRow(random: Random): boolean;
+  corruptRow(random: Random): boolean;
 
   /**
    * Corrupts an entry in one partition's log, which the next start detects. The files must be closed. Returns
    * the partition, or null if no entry was corrupted.
    */
-  damageLog(random: Random): number | null;
+  corruptLog(random: Random): number | null;
 
   /** Returns the partitions with a corrupt log or a row checksum mismatch, as a scrub would find. */
   corruptPartitions(): number[];
@@ -117,7 +117,7 @@ export interface StorageEngine {
 }
 
 /** A disk snapshot kept for a later rollback. */
-export interface KeptDisk {
+export interface DiskSnapshot {
   image: StorageImage;
   storeId: string;
   /** The number of times the worker had started when the snapshot was taken. */

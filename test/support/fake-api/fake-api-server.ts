@@ -9,10 +9,10 @@ import {
   isObject,
   mergePatch,
   sameJson,
-  type ApiAnswer,
+  type ApiResponse,
   type StoredObject,
 } from './fake-objects.js';
-import { immutableProblem } from './fake-validation.js';
+import { validateImmutableFields } from './fake-validation.js';
 import { definitionCollection, pruned } from './fake-pruning.js';
 import { parsePath, selects, type ObjectPath } from './fake-paths.js';
 
@@ -73,7 +73,7 @@ export class FakeApiServer {
     return () => this.listeners.delete(listener);
   }
 
-  handle(request: FakeRequest): ApiAnswer {
+  handle(request: FakeRequest): ApiResponse {
     const document = this.documents.get(request.path);
     if (document !== undefined) return { status: 200, body: document };
     const path = parsePath(request.path);
@@ -131,7 +131,7 @@ export class FakeApiServer {
     this.version += 1;
     const gone = structuredClone(current);
     gone.metadata.resourceVersion = String(this.version);
-    this.tell('DELETED', this.collectionOf(current), gone);
+    this.notify('DELETED', this.collectionOf(current), gone);
     const owned = [...this.objects.values()].filter((other) =>
       other.metadata.ownerReferences?.some(({ uid }) => uid === current.metadata.uid),
     );
@@ -155,18 +155,18 @@ export class FakeApiServer {
     return `${collection} ${namespace} ${name}`;
   }
 
-  private get(path: ObjectPath, name: string): ApiAnswer {
+  private get(path: ObjectPath, name: string): ApiResponse {
     const object = this.objects.get(this.key(path, name));
     return object === undefined
       ? this.notFound(path, name)
       : { status: 200, body: shown(this.prune(object)) };
   }
 
-  private notFound({ resource }: ObjectPath, name: string): ApiAnswer {
+  private notFound({ resource }: ObjectPath, name: string): ApiResponse {
     return failure(404, 'NotFound', `${resource} "${name}" not found`, name);
   }
 
-  private list(path: ObjectPath, query: Record<string, string>): ApiAnswer {
+  private list(path: ObjectPath, query: Record<string, string>): ApiResponse {
     const items = [...this.objects]
       .filter(([key]) => key.startsWith(`${path.collection} ${path.namespace} `))
       .map(([, object]) => shown(this.prune(object)))
@@ -177,7 +177,7 @@ export class FakeApiServer {
     };
   }
 
-  private create(path: ObjectPath, body: unknown): ApiAnswer {
+  private create(path: ObjectPath, body: unknown): ApiResponse {
     if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
     const { name } = body.metadata as { name?: string };
     if (name === undefined) return failure(422, 'Invalid', 'name is required');
@@ -205,11 +205,11 @@ export class FakeApiServer {
       collection: path.collection,
     }) as unknown as StoredObject;
     this.objects.set(key, object);
-    this.tell('ADDED', path.collection, object);
+    this.notify('ADDED', path.collection, object);
     return object;
   }
 
-  private replace(path: ObjectPath, name: string, body: unknown): ApiAnswer {
+  private replace(path: ObjectPath, name: string, body: unknown): ApiResponse {
     const key = this.key(path, name);
     const current = this.objects.get(key);
     if (current === undefined) return this.notFound(path, name);
@@ -227,7 +227,7 @@ export class FakeApiServer {
     return this.write(path, key, current, next);
   }
 
-  private patch(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiAnswer {
+  private patch(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiResponse {
     const key = this.key(path, name);
     const current = this.objects.get(key);
     if (current === undefined) return this.notFound(path, name);
@@ -239,7 +239,7 @@ export class FakeApiServer {
     return this.write(path, key, current, next);
   }
 
-  private apply(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiAnswer {
+  private apply(path: ObjectPath, name: string, { body, query }: FakeRequest): ApiResponse {
     if (query.fieldManager === undefined)
       return failure(400, 'BadRequest', 'fieldManager is required for apply patch');
     if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
@@ -257,12 +257,12 @@ export class FakeApiServer {
     const stale = this.staleness(current, body.metadata);
     if (stale !== null) return stale;
     const next = applyPatch(structuredClone(current), this.appliedBy.get(manager), applied) as StoredObject;
-    const answer = this.write(path, key, current, next);
-    if (answer.status < 300) this.appliedBy.set(manager, structuredClone(applied));
-    return answer;
+    const respond = this.write(path, key, current, next);
+    if (respond.status < 300) this.appliedBy.set(manager, structuredClone(applied));
+    return respond;
   }
 
-  private staleness(current: StoredObject, metadata: unknown): ApiAnswer | null {
+  private staleness(current: StoredObject, metadata: unknown): ApiResponse | null {
     const { resourceVersion, uid } = isObject(metadata) ? metadata : {};
     const { name } = current.metadata;
     const moved = resourceVersion !== undefined && resourceVersion !== current.metadata.resourceVersion;
@@ -275,7 +275,7 @@ export class FakeApiServer {
     );
   }
 
-  private write(path: ObjectPath, key: string, current: StoredObject, next: StoredObject): ApiAnswer {
+  private write(path: ObjectPath, key: string, current: StoredObject, next: StoredObject): ApiResponse {
     const { resource, subresource } = path;
     const proposed = structuredClone(next);
     if (subresource === 'status') {
@@ -283,13 +283,13 @@ export class FakeApiServer {
       return this.stored(key, path, current, only);
     }
     if (withStatus.has(resource)) proposed.status = current.status;
-    const problem = immutableProblem(resource, current, proposed, this.fixedClasses);
+    const problem = validateImmutableFields(resource, current, proposed, this.fixedClasses);
     if (problem !== null)
       return failure(problem.status, problem.reason, problem.message, current.metadata.name);
     return this.stored(key, path, current, proposed);
   }
 
-  private stored(key: string, path: ObjectPath, current: StoredObject, next: StoredObject): ApiAnswer {
+  private stored(key: string, path: ObjectPath, current: StoredObject, next: StoredObject): ApiResponse {
     return { status: 200, body: shown(this.store(key, path.collection, current, next)) };
   }
 
@@ -304,11 +304,11 @@ export class FakeApiServer {
       next.metadata.generation = sameJson(this.prune(current).spec, next.spec) ? generation : generation + 1;
     }
     this.objects.set(key, next);
-    this.tell('MODIFIED', collection, next);
+    this.notify('MODIFIED', collection, next);
     return next;
   }
 
-  private remove(path: ObjectPath, name: string, body: unknown): ApiAnswer {
+  private remove(path: ObjectPath, name: string, body: unknown): ApiResponse {
     const current = this.objects.get(this.key(path, name));
     if (current === undefined) return this.notFound(path, name);
     const options = (isObject(body) ? body : {}) as { preconditions?: unknown; gracePeriodSeconds?: number };
@@ -333,7 +333,7 @@ export class FakeApiServer {
     });
   }
 
-  private tell(type: Change['type'], collection: string, object: StoredObject): void {
+  private notify(type: Change['type'], collection: string, object: StoredObject): void {
     const change = { type, collection, object: structuredClone(object), version: this.version };
     this.changes.push(change);
     for (const listener of this.listeners) listener(change);

@@ -8,7 +8,7 @@ export interface StoredObject {
   [field: string]: unknown;
 }
 
-export interface ApiAnswer {
+export interface ApiResponse {
   status: number;
   body: unknown;
 }
@@ -17,7 +17,7 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-export function failure(status: number, reason: string, message: string, name = ''): ApiAnswer {
+export function failure(status: number, reason: string, message: string, name = ''): ApiResponse {
   const details = name === '' ? {} : { details: { name } };
   return {
     status,

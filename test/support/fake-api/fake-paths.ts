@@ -30,6 +30,6 @@ export function selects(query: Record<string, string>, object: StoredObject): bo
     const [name = '', value] = term.split('=');
     return name === '' || labels[name] === value;
   });
-  const [field, wanted] = (query.fieldSelector ?? '').split('=');
-  return fitting && (field !== 'metadata.name' || object.metadata.name === wanted);
+  const [field, desired] = (query.fieldSelector ?? '').split('=');
+  return fitting && (field !== 'metadata.name' || object.metadata.name === desired);
 }

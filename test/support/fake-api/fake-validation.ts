@@ -1,7 +1,7 @@
 /** Validation of the fake API server: rejects forbidden updates to StatefulSets and PVCs. */
 import { isObject, sameJson, type StoredObject } from './fake-objects.js';
 
-export interface Refusal {
+export interface Rejection {
   status: number;
   reason: string;
   message: string;
@@ -17,18 +17,18 @@ const changeable = new Set([
   'revisionHistoryLimit',
 ]);
 
-export function immutableProblem(
+export function validateImmutableFields(
   resource: string,
   current: StoredObject,
   next: StoredObject,
   fixedClasses: ReadonlySet<string>,
-): Refusal | null {
+): Rejection | null {
   if (resource === 'statefulsets') return statefulSetProblem(current.spec, next.spec);
   if (resource === 'persistentvolumeclaims') return claimProblem(current.spec, next.spec, fixedClasses);
   return null;
 }
 
-function statefulSetProblem(before: unknown, after: unknown): Refusal | null {
+function statefulSetProblem(before: unknown, after: unknown): Rejection | null {
   const [a, b] = [isObject(before) ? before : {}, isObject(after) ? after : {}];
   for (const name of new Set([...Object.keys(a), ...Object.keys(b)])) {
     if (!changeable.has(name) && !sameJson(a[name], b[name])) {
@@ -44,7 +44,7 @@ interface ClaimSpec {
   resources?: { requests?: { storage?: string } };
 }
 
-function claimProblem(before: unknown, after: unknown, fixedClasses: ReadonlySet<string>): Refusal | null {
+function claimProblem(before: unknown, after: unknown, fixedClasses: ReadonlySet<string>): Rejection | null {
   const [a, b] = [before as ClaimSpec, after as ClaimSpec];
   const size = (spec: ClaimSpec) => Number.parseInt(spec.resources?.requests?.storage ?? '0', 10);
   if (size(b) < size(a)) {

@@ -9,7 +9,7 @@ import { shown, type Change, type FakeApiServer } from './fake-api-server.js';
 import { failure } from './fake-objects.js';
 import { parsePath, selects } from './fake-paths.js';
 
-export interface HttpFace {
+export interface FakeHttpServer {
   config: KubeConfig;
   server: http.Server;
   /** Closes all watches, as a real API server does periodically. */
@@ -19,7 +19,7 @@ export interface HttpFace {
 
 const bookmarkMs = 100;
 
-export async function serveFakeApi(api: FakeApiServer): Promise<HttpFace> {
+export async function serveFakeApi(api: FakeApiServer): Promise<FakeHttpServer> {
   const streams = new Set<http.ServerResponse>();
   const server = http.createServer((request, response) => {
     const url = new URL(request.url ?? '/', 'http://fake');
@@ -32,9 +32,9 @@ export async function serveFakeApi(api: FakeApiServer): Promise<HttpFace> {
       const body: unknown = text === '' ? undefined : JSON.parse(text);
       const contentType = request.headers['content-type'] ?? 'application/json';
       const method = request.method ?? 'GET';
-      const answer = api.handle({ method, path: url.pathname, query, body, contentType });
-      response.writeHead(answer.status, { 'content-type': 'application/json' });
-      response.end(JSON.stringify(answer.body));
+      const respond = api.handle({ method, path: url.pathname, query, body, contentType });
+      response.writeHead(respond.status, { 'content-type': 'application/json' });
+      response.end(JSON.stringify(respond.body));
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -75,7 +75,7 @@ export class MemoryTransport implements ApiTransport {
 
   request(request: ApiRequest): Promise<ApiResponse> {
     return new Promise((resolve) => {
-      const answer = (reply: ApiResponse) => {
+      const respond = (reply: ApiResponse) => {
         this.time.after(latencyMs, () => {
           if (this.dead) return;
           resolve(reply);
@@ -84,17 +84,17 @@ export class MemoryTransport implements ApiTransport {
       };
       this.time.after(latencyMs, () => {
         if (this.dead) return;
-        if (this.down) return answer({ type: 'unanswered', reason: 'connection refused' });
+        if (this.down) return respond({ type: 'unanswered', reason: 'connection refused' });
         if (this.faults.forbidden?.(request) === true) {
           const reply = failure(403, 'Forbidden', `${request.method} ${request.path} is forbidden`);
-          return answer(toApiResponse(reply.status, reply.body));
+          return respond(toApiResponse(reply.status, reply.body));
         }
-        const fate = this.isCounted(request) ? this.fateOf(request) : null;
-        if (fate === 'before') return this.end();
+        const outcome = this.isCounted(request) ? this.faultFor(request) : null;
+        if (outcome === 'before') return this.end();
         const { ownLease = false } = this.faults;
-        const { status, body } = this.answer(ownLease ? withOwnLease(request) : request);
-        if (fate === 'after') return this.end();
-        answer(toApiResponse(status, ownLease ? withoutOwnLease(body) : body));
+        const { status, body } = this.respond(ownLease ? withOwnLease(request) : request);
+        if (outcome === 'after') return this.end();
+        respond(toApiResponse(status, ownLease ? withoutOwnLease(body) : body));
       });
     });
   }
@@ -103,7 +103,7 @@ export class MemoryTransport implements ApiTransport {
     return method !== 'GET' && !path.includes('/leases') && !path.includes('/events');
   }
 
-  private fateOf(request: ApiRequest): 'before' | 'after' | null {
+  private faultFor(request: ApiRequest): 'before' | 'after' | null {
     this.writes += 1;
     this.requests.push(request);
     return this.faults.killAt?.(this.writes, request) ?? null;
@@ -118,7 +118,7 @@ export class MemoryTransport implements ApiTransport {
     return this.faults.oldVersion !== undefined && this.time.now() - this.bornAt < oldForMs;
   }
 
-  private answer(request: ApiRequest) {
+  private respond(request: ApiRequest) {
     const path = parsePath(request.path);
     const { oldVersion } = this.faults;
     if (request.method !== 'GET' || path?.name !== null || !this.isOld() || oldVersion === undefined) {

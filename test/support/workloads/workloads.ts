@@ -180,7 +180,7 @@ export class Workloads {
     main: (actor: Actor) => Promise<void>,
   ): Promise<void> {
     const { history, environment } = this;
-    const random = this.random.aside(name);
+    const random = this.random.derive(name);
     return environment.spawn(name, (network) =>
       main(new Actor({ ...network, name, random, history, signal, now: environment.now })),
     );
@@ -189,9 +189,9 @@ export class Workloads {
 
 /** Calls `isDone` until it returns true, or until every time bound of the checkers has passed. */
 async function poll(actor: Actor, isDone: () => Promise<boolean>): Promise<void> {
-  const giveUpAt = actor.now() + deliveryMsMax + 2 * pollMs;
+  const deadline = actor.now() + deliveryMsMax + 2 * pollMs;
   for (let pauseMs = pollMs / 4; ; pauseMs = Math.min(2 * pauseMs, 4 * pollMs)) {
-    const isLast = actor.now() >= giveUpAt;
+    const isLast = actor.now() >= deadline;
     if ((await isDone().catch((error: unknown) => actor.recordError(error))) === true || isLast) return;
     await actor.sleep(pauseMs);
   }

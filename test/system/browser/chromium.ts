@@ -23,7 +23,7 @@ interface AxeResults {
 
 const rulesMin = 20;
 /** Default timeout of page actions. It is generous because tests may share a small host. */
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
 /** Script that records Content Security Policy violations. It runs before the page's own scripts. */
@@ -36,24 +36,24 @@ const noteViolations = `
 
 /** A browser page together with its console errors and warnings, uncaught exceptions and failed requests. */
 export class WatchedPage {
-  readonly complaints: string[] = [];
+  readonly consoleErrors: string[] = [];
 
   private constructor(readonly page: Page) {
     page.on('console', (message) => {
-      if (['error', 'warning'].includes(message.type())) this.complaints.push(message.text());
+      if (['error', 'warning'].includes(message.type())) this.consoleErrors.push(message.text());
     });
-    page.on('pageerror', (error) => this.complaints.push(`thrown: ${error.message}`));
+    page.on('pageerror', (error) => this.consoleErrors.push(`thrown: ${error.message}`));
     page.on('requestfailed', (request) => {
       // The page aborted the request itself, because it navigated away or was closed.
       if (request.failure()?.errorText === 'net::ERR_ABORTED') return;
-      this.complaints.push(`failed: ${request.url()}`);
+      this.consoleErrors.push(`failed: ${request.url()}`);
     });
   }
 
   static async open(browser: Browser, url: string, options: BrowserContextOptions): Promise<WatchedPage> {
     const context = await browser.newContext({ reducedMotion: 'reduce', ...options });
     const watched = new WatchedPage(await context.newPage());
-    watched.page.setDefaultTimeout(patienceMs);
+    watched.page.setDefaultTimeout(timeoutMs);
     await watched.page.addInitScript({ content: noteViolations });
     await watched.page.goto(url);
     return watched;

@@ -38,18 +38,18 @@ async function useFromPage(allowedOrigins: string[]): Promise<unknown> {
   await page.goto(origin);
   return page.evaluate(async (url) => {
     const seen: unknown[] = [];
-    const ask = async (path: string, init: RequestInit = {}) => {
+    const request = async (path: string, init: RequestInit = {}) => {
       const reply = await fetch(`${url}${path}`, init);
       seen.push([reply.status, reply.headers.has('ETag'), (await reply.text()).slice(0, 5)]);
     };
     const key = `/v1/kv?${new URLSearchParams({ key: 'a/../b +é' }).toString()}`;
     const headers = { 'If-None-Match': '*', 'Idempotency-Key': '1', 'Content-Type': 'text/plain' };
     try {
-      await ask(key, { method: 'PUT', headers, body: 'hello' });
-      await ask(key, { method: 'PUT', headers: { 'If-None-Match': '*' }, body: 'again' });
-      await ask(key);
-      await ask('/v1/kv?key=none');
-      await ask('/v1/status');
+      await request(key, { method: 'PUT', headers, body: 'hello' });
+      await request(key, { method: 'PUT', headers: { 'If-None-Match': '*' }, body: 'again' });
+      await request(key);
+      await request('/v1/kv?key=none');
+      await request('/v1/status');
     } catch (error) {
       seen.push((error as Error).message);
     }

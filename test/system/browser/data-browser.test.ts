@@ -51,7 +51,7 @@ async function valueOf(key: string): Promise<string | null> {
   return reply.ok ? reply.text() : null;
 }
 
-async function look(
+async function openBrowser(
   hash = '',
   { colorScheme = 'light', width = 1_440 }: { colorScheme?: 'light' | 'dark'; width?: number } = {},
 ): Promise<WatchedPage> {
@@ -71,7 +71,7 @@ describeWith('chromium')('the data browser', () => {
   it.each(
     (['light', 'dark'] as const).flatMap((theme) => [390, 1_440].map((width) => [theme, width] as const)),
   )('passes accessibility checks in the %s theme at %d px', async (colorScheme, width) => {
-    const watched = await look('', { colorScheme, width });
+    const watched = await openBrowser('', { colorScheme, width });
     const { page } = watched;
     await page.getByRole('link', { name: 'users/' }).waitFor();
     expect(await watched.axeViolations()).toEqual([]);
@@ -86,11 +86,11 @@ describeWith('chromium')('the data browser', () => {
     const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
     expect(overflow).toBeLessThanOrEqual(0);
     expect(await watched.policyViolations()).toEqual([]);
-    expect(watched.complaints).toEqual([]);
+    expect(watched.consoleErrors).toEqual([]);
   });
 
   it('renders markup in values and keys as text', async () => {
-    const watched = await look(addressOf('markup'));
+    const watched = await openBrowser(addressOf('markup'));
     const { page } = watched;
     await shown(page).waitFor();
     expect(await shown(page).innerText()).toBe(markup);
@@ -104,7 +104,7 @@ describeWith('chromium')('the data browser', () => {
   });
 
   it('lists 100 keys per page and shows concurrent writes', async () => {
-    const { page } = await look('#in=many%2F');
+    const { page } = await openBrowser('#in=many%2F');
     await page.getByText('100, and more follow').waitFor();
     await page.getByRole('link', { name: 'Next 100' }).click();
     await page.getByRole('link', { name: '129' }).waitFor();
@@ -125,7 +125,7 @@ describeWith('chromium')('the data browser', () => {
   });
 
   it('creates, edits, deletes and undoes changes, each based on the displayed version', async () => {
-    const { page } = await look();
+    const { page } = await openBrowser();
     await button(page, 'New key').click();
     await page.getByLabel('Key', { exact: true }).fill('notes/first');
     await page.getByLabel('Value', { exact: true }).fill('one');
@@ -162,7 +162,7 @@ describeWith('chromium')('the data browser', () => {
 
   it('shows both values after a conflicting write, and loses neither', async () => {
     await put('shared', 'at first');
-    const { page } = await look(addressOf('shared'));
+    const { page } = await openBrowser(addressOf('shared'));
     await button(page, 'Edit').click();
     await page.getByLabel('Value', { exact: true }).fill('mine');
     await put('shared', 'theirs');
@@ -187,7 +187,7 @@ describeWith('chromium')('the data browser', () => {
 
   it('does not base an edit on a version that was never displayed', async () => {
     await put('raced', 'at first');
-    const watched = await look();
+    const watched = await openBrowser();
     const { page } = watched;
     // A read that was sent before the edit started returns after it.
     let release = (): void => undefined;
@@ -198,9 +198,9 @@ describeWith('chromium')('the data browser', () => {
       await held;
       await route.continue();
     });
-    const asked = page.waitForRequest(/v1\/kv/);
+    const requested = page.waitForRequest(/v1\/kv/);
     await put('raced', 'theirs');
-    await asked;
+    await requested;
     await button(page, 'Edit').click();
     await page.getByLabel('Value', { exact: true }).fill('mine');
     release();
@@ -213,12 +213,12 @@ describeWith('chromium')('the data browser', () => {
   it('asks for confirmation before discarding unsaved changes', async () => {
     await put('drafts/1', 'one');
     await put('drafts/2', 'two');
-    const { page } = await look('#in=drafts%2F');
-    const asked: string[] = [];
-    let answer: 'accept' | 'dismiss' = 'dismiss';
+    const { page } = await openBrowser('#in=drafts%2F');
+    const requested: string[] = [];
+    let response: 'accept' | 'dismiss' = 'dismiss';
     page.on('dialog', (dialog) => {
-      asked.push(dialog.type());
-      void dialog[answer]();
+      requested.push(dialog.type());
+      void dialog[response]();
     });
     const field = page.getByLabel('Value', { exact: true });
     const key = (name: string) => page.getByRole('link', { name, exact: true });
@@ -241,24 +241,24 @@ describeWith('chromium')('the data browser', () => {
     ];
     for (const [index, way] of ways.entries()) {
       await Promise.all([page.waitForEvent('dialog'), way()]);
-      expect(asked.length).toBe(index + 1);
+      expect(requested.length).toBe(index + 1);
       await page.waitForURL(/key=drafts%2F1$/);
       expect(await field.inputValue()).toBe('mine');
     }
-    expect(asked).toEqual([...Array<string>(ways.length - 1).fill('confirm'), 'beforeunload']);
+    expect(requested).toEqual([...Array<string>(ways.length - 1).fill('confirm'), 'beforeunload']);
     // Searching for another key keeps the draft.
     await page.fill('#prefix', 'drafts/2');
     await page.getByText('1 entry').waitFor();
     expect(await field.inputValue()).toBe('mine');
-    answer = 'accept';
+    response = 'accept';
     await key('2').click();
     await shown(page).getByText('two').waitFor();
-    expect(asked.length).toBe(ways.length + 1);
+    expect(requested.length).toBe(ways.length + 1);
     expect(await valueOf('drafts/1')).toBe('one');
   });
 
   it('links to the status page and back', async () => {
-    const { page } = await look(addressOf('users/42'));
+    const { page } = await openBrowser(addressOf('users/42'));
     await page.getByRole('link', { name: 'on the ring' }).click();
     const { partition } = await cluster.explain('users%2F42');
     await page.getByText(new RegExp(`^Partition ${partition}: `)).waitFor();

@@ -33,11 +33,11 @@ function partitionOf(number: number, { workers, states = {} }: Cluster): Partiti
   const order = indexes.sort((a, b) => mixed(number, a) - mixed(number, b));
   const voters = order.slice(0, replicas);
   const present = voters.filter((worker) => states[worker] !== 'unreachable');
-  const isWhole = present.length === voters.length;
+  const isFullyReplicated = present.length === voters.length;
   const copies: PartitionState = voters.length < replicas ? 'few' : 'full';
-  const isCopied = !isWhole && present.length > 1 && number % 3 === 0;
+  const isCopied = !isFullyReplicated && present.length > 1 && number % 3 === 0;
   return {
-    state: isWhole ? copies : present.length > 1 ? 'under' : 'noQuorum',
+    state: isFullyReplicated ? copies : present.length > 1 ? 'under' : 'noQuorum',
     moving: isCopied,
     epoch: 3 + (number % 4),
     primary: present[0] ?? voters[0] ?? -1,
@@ -52,31 +52,31 @@ function workerOf(
   partitions: readonly PartitionSnapshot[],
 ): WorkerSnapshot {
   const state = states[index] ?? 'ready';
-  const isThere = state !== 'unreachable';
-  const othersAreWell = Object.values(states).length === 0;
+  const isPresent = state !== 'unreachable';
+  const othersAreHealthy = Object.values(states).length === 0;
   const reason = 'wait for all partitions to be fully replicated';
   return {
     ...{ id: nameOf(index), url: `http://10.0.0.${index}:7401`, zone: `zone-${index % 3}`, state },
     ...{ bootCount: 1, behind: 0, lagEntries: index % 3, diskFull: false },
-    primaries: partitions.filter(({ primary }) => isThere && primary === index).length,
+    primaries: partitions.filter(({ primary }) => isPresent && primary === index).length,
     replicas: partitions.filter(({ voters }) => voters.includes(index)).length,
     learners: partitions.filter(({ learners }) => learners.includes(index)).length,
-    disk: isThere ? { used: 6.4e9 + index * 1e8, free: 58e9 } : null,
-    writesPerSecond: isThere ? 120 + index * 7 : null,
+    disk: isPresent ? { used: 6.4e9 + index * 1e8, free: 58e9 } : null,
+    writesPerSecond: isPresent ? 120 + index * 7 : null,
     restart:
-      othersAreWell || !isThere
+      othersAreHealthy || !isPresent
         ? { safe: true, withoutQuorum: 0, reason: '' }
         : { safe: false, withoutQuorum: 12, reason },
   };
 }
 
 function slotsUntil(at: number): LatencySlot[] {
-  const newest = Math.floor(at / slotMs);
+  const latest = Math.floor(at / slotMs);
   return Array.from({ length: slotsMax }, (_, index) => {
     const wave = 1 + Math.sin(index / 7) / 2;
     const failed = index === 80 ? 40 : 0;
     return {
-      slot: newest - slotsMax + 1 + index,
+      slot: latest - slotsMax + 1 + index,
       writes: Math.round(900 * wave),
       failed,
       p50: 2 * wave,
@@ -98,7 +98,7 @@ function eventsUntil(at: number): EventSnapshot[] {
   });
 }
 
-export function sceneOf(cluster: Cluster, at = Date.now()): ClusterSnapshot {
+export function buildSnapshot(cluster: Cluster, at = Date.now()): ClusterSnapshot {
   const partitions = Array.from({ length: cluster.partitions }, (_, number) => partitionOf(number, cluster));
   const workers = Array.from({ length: cluster.workers }, (_, index) => workerOf(index, cluster, partitions));
   const countOf = (state: PartitionState) => partitions.filter((one) => one.state === state).length;
@@ -150,7 +150,7 @@ const ofBackup = { lastSuccessBytes: 1e9, recoveryWindow: null };
 const worker2Lost = 'worker-2 to return or to be replaced';
 
 /** Snapshot factories, keyed by a description of the state. */
-export const scenes: Record<string, () => ClusterSnapshot> = {
+export const exampleSnapshots: Record<string, () => ClusterSnapshot> = {
   healthy: () => {
     const text =
       'The latest successful backup is from 2026-12-24T03:00:00Z; any time from 2026-12-17T03:00:00Z onward can be restored';
@@ -160,7 +160,7 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
       lastSuccessAtMs: Date.now() - 3 * hourMs,
       ...ofBackup,
     } as const;
-    return sceneOf({ workers: 4, partitions: 64, head: { backup } });
+    return buildSnapshot({ workers: 4, partitions: 64, head: { backup } });
   },
   'a worker is down': () => {
     const text =
@@ -171,26 +171,40 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
       lastSuccessAtMs: Date.now() - 31 * hourMs,
       ...ofBackup,
     } as const;
-    const words = { message: '48 partitions under-replicated', waitingFor: worker2Lost, remainingMs: 49_000 };
-    const head = { condition: 'repairing' as const, ...words, backup };
-    return sceneOf({ workers: 4, partitions: 64, states: { 1: 'unreachable' }, head });
+    const status = {
+      message: '48 partitions under-replicated',
+      waitingFor: worker2Lost,
+      remainingMs: 49_000,
+    };
+    const head = { condition: 'repairing' as const, ...status, backup };
+    return buildSnapshot({ workers: 4, partitions: 64, states: { 1: 'unreachable' }, head });
   },
   'partitions are without a quorum': () => {
     const waitingFor = 'a majority of their replicas: worker-2, worker-3 unreachable';
     const head = { condition: 'unavailable' as const, message: '128 partitions without quorum', waitingFor };
-    return sceneOf({ workers: 4, partitions: 256, states: { 1: 'unreachable', 2: 'unreachable' }, head });
+    return buildSnapshot({
+      workers: 4,
+      partitions: 256,
+      states: { 1: 'unreachable', 2: 'unreachable' },
+      head,
+    });
   },
   'a worker is drained': () => {
     const head = { message: 'draining worker-4', waitingFor: 'other workers with capacity for its replicas' };
-    return sceneOf({ workers: 4, partitions: 64, states: { 3: 'draining' }, head });
+    return buildSnapshot({ workers: 4, partitions: 64, states: { 3: 'draining' }, head });
   },
   'there are many workers': () => {
-    const words = {
+    const status = {
       message: '48 partitions under-replicated',
       waitingFor: 'worker-21 to return or to be replaced',
     };
     const states = { 20: 'unreachable', 22: 'suspected' } as const;
-    return sceneOf({ workers: 24, partitions: 1_024, states, head: { condition: 'repairing', ...words } });
+    return buildSnapshot({
+      workers: 24,
+      partitions: 1_024,
+      states,
+      head: { condition: 'repairing', ...status },
+    });
   },
   'names are long': () => {
     const controller = 'production-eu-central-1-kvorum-operator-7d9f8c6b5-x2x4z';
@@ -201,7 +215,13 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
       waitingFor,
       controller,
     };
-    return sceneOf({ workers: 5, partitions: 64, nameOf: longName, states: { 0: 'unreachable' }, head });
+    return buildSnapshot({
+      workers: 5,
+      partitions: 64,
+      nameOf: longName,
+      states: { 0: 'unreachable' },
+      head,
+    });
   },
   'there is one copy of each key': () => {
     const head = {
@@ -209,15 +229,19 @@ export const scenes: Record<string, () => ClusterSnapshot> = {
       message: 'one copy of each key',
       replicationFactor: 1,
     };
-    return sceneOf({ workers: 1, partitions: 64, head });
+    return buildSnapshot({ workers: 1, partitions: 64, head });
   },
   'there is no ring yet': () => {
-    const words = { message: 'initializing', waitingFor: 'three workers' };
-    return sceneOf({ workers: 0, partitions: 0, head: { condition: 'starting', epochCounter: 0, ...words } });
+    const status = { message: 'initializing', waitingFor: 'three workers' };
+    return buildSnapshot({
+      workers: 0,
+      partitions: 0,
+      head: { condition: 'starting', epochCounter: 0, ...status },
+    });
   },
   'the controller has stopped': () => {
     const waitingFor = 'the ring document is damaged: line 1, a } is missing';
     const head = { condition: 'stopped' as const, message: 'stopped', waitingFor };
-    return sceneOf({ workers: 4, partitions: 64, head });
+    return buildSnapshot({ workers: 4, partitions: 64, head });
   },
 };

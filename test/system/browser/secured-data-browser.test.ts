@@ -7,9 +7,9 @@ import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import { compileFilePolicy } from '../../../platform/access/compiled-policy.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
-import { endPages, startPages } from '../cli/ui-session.js';
+import { stopUiProcesses, startUi } from '../cli/ui-session.js';
 import { RunningApi } from '../../integration/api/running-api.js';
-import { CertificateFolder } from '../../support/certificates.js';
+import { CertificateDirectory } from '../../support/certificates.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { launchChromium, WatchedPage } from './chromium.js';
 
@@ -20,7 +20,7 @@ const button = (page: Page, name: string) => page.getByRole('button', { name, ex
 
 describeWith('chromium')('the data browser with TLS required and access control enabled', () => {
   const [reader, writer] = [generateToken(), generateToken()];
-  const certificates = new CertificateFolder();
+  const certificates = new CertificateDirectory();
   const open: WatchedPage[] = [];
   const gate = new PolicyAuthorizer({
     isInternal: () => false,
@@ -56,7 +56,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
   });
   afterAll(async () => {
     await browser.close();
-    await endPages();
+    await stopUiProcesses();
     await api.stop();
     certificates.remove();
   });
@@ -123,7 +123,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
 
   it('needs no sign-in through `kvorum ui`, which has the CA and the token', async () => {
     const environment = { KVORUM_CA: certificates.caFile, KVORUM_TOKEN: writer };
-    const { page } = await enterBy(await startPages(['--endpoint', url, '--timeout', '60s'], environment));
+    const { page } = await enterBy(await startUi(['--endpoint', url, '--timeout', '60s'], environment));
     await page.getByRole('link', { name: 'shop/' }).click();
     await page.getByRole('link', { name: '1' }).click();
     await button(page, 'Edit').waitFor();

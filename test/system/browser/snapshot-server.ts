@@ -11,7 +11,7 @@ import { serveStaticAssets } from '../../../platform/http/static-routes.js';
 
 const beatMs = 3_000;
 
-export class SceneServer {
+export class SnapshotServer {
   private readonly viewers = new Set<ServerResponse>();
   private readonly beat: NodeJS.Timeout;
 
@@ -22,19 +22,19 @@ export class SceneServer {
     this.beat = setInterval(() => this.change({}), beatMs);
   }
 
-  static async start(snapshot: ClusterSnapshot): Promise<SceneServer> {
+  static async start(snapshot: ClusterSnapshot): Promise<SnapshotServer> {
     const app = express();
     const server = createServer(app);
-    const scenes = new SceneServer(server, snapshot);
+    const exampleSnapshots = new SnapshotServer(server, snapshot);
     app.get(streamPath, (_request, response) => {
       response.writeHead(200, { 'Content-Type': 'text/event-stream' });
-      scenes.viewers.add(response);
-      response.on('close', () => scenes.viewers.delete(response));
-      response.write(message('state', scenes.snapshot));
+      exampleSnapshots.viewers.add(response);
+      response.on('close', () => exampleSnapshots.viewers.delete(response));
+      response.write(message('state', exampleSnapshots.snapshot));
     });
     serveStaticAssets(app, statusPagePaths, statusPageAssets);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    return scenes;
+    return exampleSnapshots;
   }
 
   get url(): string {
@@ -43,11 +43,11 @@ export class SceneServer {
 
   show(snapshot: ClusterSnapshot): void {
     this.snapshot = snapshot;
-    this.tell('state', snapshot);
+    this.broadcast('state', snapshot);
   }
 
   change(delta: Omit<SnapshotDelta, 'at'>): void {
-    this.tell('change', { at: Date.now(), ...delta });
+    this.broadcast('change', { at: Date.now(), ...delta });
   }
 
   stop(): void {
@@ -56,7 +56,7 @@ export class SceneServer {
     this.server.close();
   }
 
-  private tell(event: string, data: unknown): void {
+  private broadcast(event: string, data: unknown): void {
     for (const viewer of this.viewers) viewer.write(message(event, data));
   }
 }

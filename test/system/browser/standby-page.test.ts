@@ -68,7 +68,7 @@ describeWith('chromium')('the status page of an operator without a cluster', () 
       expect(await page.locator('#phase').innerText()).toBe('waiting for the KvorumCluster object');
       expect(await watched.axeViolations()).toEqual([]);
       expect(await watched.policyViolations()).toEqual([]);
-      expect(watched.complaints).toEqual([]);
+      expect(watched.consoleErrors).toEqual([]);
       await page.getByRole('link', { name: 'Data' }).click();
       await page.getByText('run `kubectl kvorum ui` to open it.').waitFor();
       expect(await page.evaluate('document.contentType')).toBe('text/plain');

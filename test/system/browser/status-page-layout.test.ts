@@ -3,15 +3,15 @@ import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
 import { describeWith } from '../../support/conditional-tests.js';
 import { launchChromium, WatchedPage } from './chromium.js';
-import { SceneServer } from './snapshot-server.js';
-import { sceneOf, scenes } from './example-snapshots.js';
+import { SnapshotServer } from './snapshot-server.js';
+import { buildSnapshot, exampleSnapshots } from './example-snapshots.js';
 
 jest.setTimeout(300_000);
 
 let browser: Browser;
-let server: SceneServer;
+let server: SnapshotServer;
 beforeAll(async () => {
-  server = await SceneServer.start(sceneOf({ workers: 4, partitions: 64 }));
+  server = await SnapshotServer.start(buildSnapshot({ workers: 4, partitions: 64 }));
   browser = await launchChromium();
 });
 afterAll(async () => {
@@ -31,8 +31,8 @@ describeWith('chromium')('the status page', () => {
         viewport: { width, height: 900 },
       });
       const { page } = watched;
-      for (const [index, [name, scene]] of Object.entries(scenes).entries()) {
-        const { head, ...rest } = scene();
+      for (const [index, [name, snapshot]] of Object.entries(exampleSnapshots).entries()) {
+        const { head, ...rest } = snapshot();
         server.show({ ...rest, head: { ...head, ringVersion: 100 + index } });
         await page
           .getByRole('banner')
@@ -41,7 +41,7 @@ describeWith('chromium')('the status page', () => {
         const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
         expect([name, overflow, await watched.axeViolations()]).toEqual([name, 0, []]);
       }
-      expect([...watched.complaints, ...(await watched.policyViolations())]).toEqual([]);
+      expect([...watched.consoleErrors, ...(await watched.policyViolations())]).toEqual([]);
       await watched.close();
     },
   );

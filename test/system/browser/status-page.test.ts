@@ -47,9 +47,9 @@ async function view(colorScheme: 'light' | 'dark', width: number): Promise<Watch
   return watched;
 }
 
-async function expectNothingWrong(watched: WatchedPage): Promise<void> {
+async function expectNoViolations(watched: WatchedPage): Promise<void> {
   expect(await watched.policyViolations()).toEqual([]);
-  expect(watched.complaints).toEqual([]);
+  expect(watched.consoleErrors).toEqual([]);
 }
 
 describeWith('chromium')('the status page', () => {
@@ -64,7 +64,7 @@ describeWith('chromium')('the status page', () => {
       expect(await watched.axeViolations()).toEqual([]);
       const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
       expect(overflow).toBeLessThanOrEqual(0);
-      await expectNothingWrong(watched);
+      await expectNoViolations(watched);
     },
   );
 
@@ -162,7 +162,7 @@ describeWith('chromium')('the status page', () => {
     const line = page.locator('.chart .p50[d*="L"]');
     await line.waitFor({ state: 'attached', timeout: waitMs });
     expect(await page.evaluate('globalThis.neverReloaded')).toBe(true);
-    await expectNothingWrong(watched);
+    await expectNoViolations(watched);
     expect(await watched.axeViolations()).toEqual([]);
   });
 

@@ -8,15 +8,15 @@ import { createProgram } from '../../../cli/root-command.js';
 
 export type Commands = readonly (readonly string[])[];
 
-const atOnce = 8;
+const concurrent = 8;
 
-function codeOf(words: readonly string[]): Promise<number> {
+function codeOf(args: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const program = createProgram(async (isWrite, work) => {
       const ending = await work().catch((error: unknown) => toCommandOutcome(error, isWrite));
       resolve(typeof ending === 'number' ? ending : exitCodes[ending].code);
     });
-    program.parseAsync(words, { from: 'user' }).catch(reject);
+    program.parseAsync(args, { from: 'user' }).catch(reject);
   });
 }
 
@@ -28,7 +28,7 @@ process.once('message', (commands: Commands) => {
     for (let next = left.shift(); next !== undefined; next = left.shift())
       codes[next[0]] = await codeOf(next[1]);
   };
-  void Promise.all(Array.from({ length: atOnce }, work)).then(() =>
+  void Promise.all(Array.from({ length: concurrent }, work)).then(() =>
     process.send?.(codes, () => process.exit()),
   );
 });

@@ -57,9 +57,9 @@ afterAll(() => {
   server.close().closeAllConnections();
 });
 
-function start(command: string, words: readonly string[], stdio: 'ignore' | 'pipe' = 'ignore'): ChildProcess {
+function start(command: string, args: readonly string[], stdio: 'ignore' | 'pipe' = 'ignore'): ChildProcess {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const child = spawn(command, words, {
+  const child = spawn(command, args, {
     cwd: directory,
     stdio,
     env: { ...process.env, KVORUM_URL: url, KVORUM_TOKEN: '', SHELL: '/bin/sh' },
@@ -68,7 +68,7 @@ function start(command: string, words: readonly string[], stdio: 'ignore' | 'pip
   return child;
 }
 
-const cli = (...words: string[]) => start(process.execPath, [program, ...words]);
+const cli = (...args: string[]) => start(process.execPath, [program, ...args]);
 
 function pidOf(name: string): Promise<number> {
   return eventually(`${name} has started`, () => {

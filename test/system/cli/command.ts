@@ -5,14 +5,14 @@ import path from 'node:path';
 
 export const program = path.resolve(import.meta.dirname, '../../../cli/main.js');
 
-export interface Ended {
+export interface CommandResult {
   /** The exit code as a shell reports it: 128 plus the signal number if a signal terminated the process. */
   code: number;
   stdout: Buffer;
   stderr: string;
 }
 
-export interface Surroundings {
+export interface CommandOptions {
   /** Data piped to stdin. If omitted, stdin is `/dev/null`. */
   input?: string | Uint8Array;
   environment?: Record<string, string>;
@@ -20,9 +20,9 @@ export interface Surroundings {
   started?: (child: ChildProcess) => void;
 }
 
-export function kvorum(words: readonly string[], surroundings: Surroundings = {}): Promise<Ended> {
-  const { input, environment = {}, started } = surroundings;
-  const child = spawn(process.execPath, [program, ...words], {
+export function kvorum(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
+  const { input, environment = {}, started } = options;
+  const child = spawn(process.execPath, [program, ...args], {
     stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
     env: { ...process.env, KVORUM_URL: '', KVORUM_TOKEN: '', ...environment },
   });

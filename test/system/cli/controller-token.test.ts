@@ -8,7 +8,7 @@ import { program } from './command.js';
 it.each([
   ['given to status', (url: string) => ['status', '--controller', url]],
   ['discovered by backup', () => ['backup']],
-])('does not send KVORUM_TOKEN to a controller %s', async (_case, options) => {
+])('does not send KVORUM_TOKEN to a controller %s', async (_title, options) => {
   const received: (string | undefined)[] = [];
   const controller = createServer((request, response) => {
     received.push(request.headers.authorization);
@@ -23,8 +23,8 @@ it.each([
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
 
   const env = { ...process.env, KVORUM_URL: urlOf(worker), KVORUM_TOKEN: 'secret' };
-  const words = [program, ...options(urlOf(controller))];
-  await new Promise((resolve) => execFile(process.execPath, words, { env }, resolve));
+  const args = [program, ...options(urlOf(controller))];
+  await new Promise((resolve) => execFile(process.execPath, args, { env }, resolve));
   for (const server of [controller, worker]) server.close();
 
   expect(new Set(received)).toEqual(new Set([undefined]));

@@ -78,7 +78,7 @@ describe('explain findings', () => {
       toleratesReplicaLoss: safe,
       reportedBy: 'worker-1',
     },
-    voters: reachable.map((isThere, index) => ({ id: `worker-${index + 1}`, reachable: isThere })),
+    voters: reachable.map((isPresent, index) => ({ id: `worker-${index + 1}`, reachable: isPresent })),
   });
 
   it('reports whether a key is writable and which voters are unreachable', () => {

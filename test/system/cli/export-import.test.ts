@@ -7,7 +7,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, jest } from '@jest/globals';
 import { exportedRows } from '../client/exported-rows.js';
 import { RunningApi } from '../../integration/api/running-api.js';
-import { kvorum, type Surroundings } from './command.js';
+import { kvorum, type CommandOptions } from './command.js';
 
 jest.setTimeout(120_000);
 
@@ -20,8 +20,8 @@ afterAll(async () => {
 });
 beforeEach(() => api.store.rows.clear());
 
-function run(words: string[], { environment, ...others }: Surroundings = {}) {
-  return kvorum(words, {
+function run(args: string[], { environment, ...others }: CommandOptions = {}) {
+  return kvorum(args, {
     ...others,
     environment: { KVORUM_URL: api.url(''), TMPDIR: directory, ...environment },
   });
@@ -44,8 +44,8 @@ it('keeps TTLs through export and import, and reports expired rows', async () =>
 it('reads a FIFO once, and leaves no temporary file', async () => {
   const fifo = path.join(directory, 'fifo');
   execFileSync('mkfifo', [fifo]);
-  const codeOf = async (...words: string[]) =>
-    (await Promise.all([run([...words, fifo]), writeFile(fifo, exportedRows(2))]))[0].code;
+  const codeOf = async (...args: string[]) =>
+    (await Promise.all([run([...args, fifo]), writeFile(fifo, exportedRows(2))]))[0].code;
   expect(await codeOf('verify', '--live')).toBe(1);
   expect(await codeOf('import')).toBe(0);
   expect([...api.store.rows.keys()]).toEqual(['rows/0', 'rows/1']);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { workerSelector } from '../../../operator/kubernetes/objects/object-names.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
-import { serveFakeApi, type HttpFace } from '../../support/fake-api/http-server.js';
+import { serveFakeApi, type FakeHttpServer } from '../../support/fake-api/http-server.js';
 import { servePortForwards, type Forwarding } from '../../support/fake-api/port-forwards.js';
 
 /** The clusters in each namespace. Some have no pods. */
@@ -26,14 +26,14 @@ const spec = {
 const status = { conditions: [{ type: 'Ready', status: 'True' }] };
 
 export class FakeKubernetes {
-  readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-kube-'));
-  readonly kubeconfig = path.join(this.folder, 'config');
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-kube-'));
+  readonly kubeconfig = path.join(this.directory, 'config');
   readonly forwarding: Forwarding;
   private readonly deleted = new Set<string>();
   private readonly endConnections: (pod: string) => void;
 
   private constructor(
-    private readonly face: HttpFace,
+    private readonly face: FakeHttpServer,
     portOf: (ordinal: number) => number,
   ) {
     this.forwarding = {
@@ -59,13 +59,13 @@ export class FakeKubernetes {
   }
 
   /** Restores all pods and clears all port-forward faults. */
-  putRight(): void {
+  reset(): void {
     this.deleted.clear();
     Object.assign(this.forwarding, { isCut: undefined, refusal: undefined });
   }
 
   async stop(): Promise<void> {
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
     await this.face.close();
   }
 }
@@ -73,8 +73,8 @@ export class FakeKubernetes {
 function apiWithStores(): FakeApiServer {
   const api = new FakeApiServer();
   const create = (where: string, body: object) => {
-    const answer = api.handle({ method: 'POST', path: where, query: {}, body });
-    if (answer.status !== 201) throw new Error(`${where}: ${answer.status}`);
+    const response = api.handle({ method: 'POST', path: where, query: {}, body });
+    if (response.status !== 201) throw new Error(`${where}: ${response.status}`);
   };
   for (const [namespace, names] of Object.entries(stores)) {
     const clusters = `/apis/kvorum.dev/v1alpha1/namespaces/${namespace}/kvorumclusters`;

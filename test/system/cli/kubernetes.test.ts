@@ -13,9 +13,9 @@ import {
 import { formatLabelSelector, workerSelector } from '../../../operator/kubernetes/objects/object-names.js';
 import { keyCases, runCase } from '../client/cases.js';
 import { RunningApi } from '../../integration/api/running-api.js';
-import { kvorum, type Ended, type Surroundings } from './command.js';
+import { kvorum, type CommandResult, type CommandOptions } from './command.js';
 import { FakeKubernetes } from './fake-kubernetes.js';
-import { endPages, openPages, startPages } from './ui-session.js';
+import { stopUiProcesses, openUi, startUi } from './ui-session.js';
 
 jest.setTimeout(240_000);
 
@@ -36,12 +36,12 @@ afterAll(async () => {
   await kubernetes.stop();
 });
 
-beforeEach(() => kubernetes.putRight());
+beforeEach(() => kubernetes.reset());
 
-function run(words: readonly string[], surroundings: Surroundings = {}): Promise<Ended> {
+function run(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
   // The CLI must not fall back to a local cluster.
-  const environment = { KVORUM_URL: 'http://127.0.0.1:1', ...surroundings.environment };
-  return kvorum(['--kube', ...words], { ...surroundings, environment });
+  const environment = { KVORUM_URL: 'http://127.0.0.1:1', ...options.environment };
+  return kvorum(['--kube', ...args], { ...options, environment });
 }
 
 describe('a cluster in Kubernetes', () => {
@@ -90,11 +90,11 @@ describe('a cluster in Kubernetes', () => {
   });
 
   it('keeps serving the web UI at one address while pods are deleted', async () => {
-    const ask = await openPages(await startPages(['--kube']));
-    expect(await (await ask('/ui/')).text()).toContain('ui/data-browser/main.js');
+    const fetchUi = await openUi(await startUi(['--kube']));
+    expect(await (await fetchUi('/ui/')).text()).toContain('ui/data-browser/main.js');
     for (const pod of ['kv-worker-0', 'kv-worker-1']) kubernetes.deletePod(pod);
-    expect((await ask('/v1/keys')).status).toBe(200);
-    await endPages();
+    expect((await fetchUi('/v1/keys')).status).toBe(200);
+    await stopUiProcesses();
   });
 
   it('is never guessed, and a failed lookup is not reported as a missing key', async () => {
@@ -110,14 +110,14 @@ describe('a cluster in Kubernetes', () => {
     expect(found.map(({ code }) => code)).toEqual(Object.values(endings));
     expect(found.map(({ stdout }) => stdout.toString()).join('')).toBe('');
     expect(found[1]?.stderr).toContain('first, second');
-    const homeless = { environment: { KUBECONFIG: '', HOME: kubernetes.folder } };
+    const homeless = { environment: { KUBECONFIG: '', HOME: kubernetes.directory } };
     expect(await run(['get', 'key'], homeless)).toMatchObject({ code: 2 });
     const near = await kvorum(['rm', 'key', '--namespace', 'default']);
     expect(near).toMatchObject({ code: 2, stderr: expect.stringContaining('--kube') });
   });
 
   it('exits with 4 if port-forwarding is forbidden, and with 3 if the cluster is unreachable', async () => {
-    const { forwarding, folder, kubeconfig } = kubernetes;
+    const { forwarding, directory, kubeconfig } = kubernetes;
     forwarding.refusal = 403;
     expect(await run(['put', 'key', 'value'])).toMatchObject({
       code: 4,
@@ -125,7 +125,7 @@ describe('a cluster in Kubernetes', () => {
     });
     forwarding.refusal = 500;
     expect((await run(['get', 'key', '--timeout', '3s'])).code).toBe(3);
-    const nowhere = path.join(folder, 'nowhere');
+    const nowhere = path.join(directory, 'nowhere');
     writeFileSync(nowhere, readFileSync(kubeconfig, 'utf8').replace(/127\.0\.0\.1:\d+/, '127.0.0.1:1'));
     expect((await run(['get', 'key'], { environment: { KUBECONFIG: nowhere } })).code).toBe(3);
   });

@@ -13,8 +13,8 @@ describe('kvorum', () => {
   it('completes commands and options in bash', async () => {
     const { code, stdout } = await kvorum(['completion', 'bash']);
     expect(code).toBe(0);
-    const completed = (...words: string[]) => {
-      const type = `COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length - 1}`;
+    const completed = (...args: string[]) => {
+      const type = `COMP_WORDS=(${args.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${args.length - 1}`;
       const script = `${stdout.toString()}\n${type}\n_kvorum\necho "\${COMPREPLY[*]}"`;
       return spawnSync('bash', ['-c', script], { encoding: 'utf8' }).stdout.trim();
     };
@@ -27,26 +27,26 @@ describe('kvorum', () => {
     const value = Buffer.alloc(2 ** 20, 'kvorum');
     const store = createServer((_request, response) => response.writeHead(200, { ETag: '"1-1"' }).end(value));
     await new Promise<void>((resolve) => store.listen(0, '127.0.0.1', resolve));
-    const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-room-'));
+    const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-room-'));
     try {
       const { port } = store.address() as AddressInfo;
       const command = `"$0" "$1" get key --endpoint localhost:${port}`;
       const codeOf = (script: string) =>
         new Promise((resolve) => {
           const child = spawn('bash', ['-c', script, process.execPath, program], {
-            cwd: folder,
+            cwd: directory,
             stdio: 'ignore',
           });
           child.once('close', resolve);
         });
       expect(await codeOf(`${command} > whole`)).toBe(0);
-      expect(readFileSync(path.join(folder, 'whole')).equals(value)).toBe(true);
+      expect(readFileSync(path.join(directory, 'whole')).equals(value)).toBe(true);
       expect(await codeOf(`ulimit -f 100; ${command} > part`)).toBe(3);
       // A reader that closes the pipe early is not a failure.
       expect(await codeOf(`set -o pipefail; ${command} | head -c 10`)).toBe(0);
     } finally {
       store.close().closeAllConnections();
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     }
   });
 
@@ -62,10 +62,10 @@ describe('kvorum', () => {
     expect(own.stdout.toString()).toBe(
       spawnSync(process.execPath, [launcher, '--help'], { encoding: 'utf8' }).stdout,
     );
-    const refused = await kvorum(['start', '--partitions', '3'], {
+    const rejected = await kvorum(['start', '--partitions', '3'], {
       environment: { KVORUM_URL: 'http://store' },
     });
-    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('a power of two') });
-    expect(refused.stderr).not.toContain('KVORUM_URL');
+    expect(rejected).toMatchObject({ code: 2, stderr: expect.stringContaining('a power of two') });
+    expect(rejected.stderr).not.toContain('KVORUM_URL');
   });
 });

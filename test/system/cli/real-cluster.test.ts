@@ -9,14 +9,14 @@ import { packChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
 import { eventually, ProcessCluster } from '../process/cluster.js';
-import { LoggedTable } from '../../integration/storage/log-archive-harness.js';
-import { kvorum, program, type Ended, type Surroundings } from './command.js';
+import { LogArchiveHarness } from '../../integration/storage/log-archive-harness.js';
+import { kvorum, program, type CommandResult, type CommandOptions } from './command.js';
 import { FakeKubernetes } from './fake-kubernetes.js';
 
 jest.setTimeout(240_000);
 
 const allBytes = Uint8Array.from({ length: 256 }, (_, index) => index);
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-command-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-command-'));
 let cluster: ProcessCluster;
 /** Client for setup and assertions. Spawning the CLI for those would be about a hundred times slower. */
 let store: Collection<string>;
@@ -27,17 +27,17 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   await cluster.stop();
 });
 
-function run(words: readonly string[], surroundings: Surroundings = {}): Promise<Ended> {
-  const environment = { KVORUM_URL: cluster.workerUrl(0), ...surroundings.environment };
-  return kvorum(words, { ...surroundings, environment });
+function run(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
+  const environment = { KVORUM_URL: cluster.workerUrl(0), ...options.environment };
+  return kvorum(args, { ...options, environment });
 }
 
-async function codeOf(...words: string[]): Promise<number> {
-  return (await run(words)).code;
+async function codeOf(...args: string[]): Promise<number> {
+  return (await run(args)).code;
 }
 
 async function versionOf(key: string): Promise<string> {
@@ -46,7 +46,7 @@ async function versionOf(key: string): Promise<string> {
 
 /** Runs independent commands concurrently and returns their exit codes. */
 function codesOf(...lines: string[][]): Promise<number[]> {
-  return Promise.all(lines.map((words) => codeOf(...words)));
+  return Promise.all(lines.map((args) => codeOf(...args)));
 }
 
 describe('kvorum', () => {
@@ -64,7 +64,7 @@ describe('kvorum', () => {
   });
 
   it('preserves values byte for byte from an argument, stdin and a file', async () => {
-    const file = path.join(folder, 'value');
+    const file = path.join(directory, 'value');
     writeFileSync(file, allBytes);
     expect((await run(['put', 'blob', '-'], { input: allBytes })).code).toBe(0);
     expect(new Uint8Array((await run(['get', 'blob'])).stdout)).toEqual(allBytes);
@@ -107,7 +107,7 @@ describe('kvorum', () => {
   });
 
   it('lists, increments and runs transactions, and exits with 1 if a condition fails', async () => {
-    const textOf = async (...words: string[]) => (await run(words)).stdout.toString();
+    const textOf = async (...args: string[]) => (await run(args)).stdout.toString();
     for (const key of ['list/a', 'list/b/1', 'list/b/2']) await store.put(key, 'value');
     const lists = await Promise.all([textOf('ls', 'list/'), textOf('ls', '-r', 'list/b')]);
     expect(lists).toEqual(['list/a\nlist/b/\n', 'list/b/1\nlist/b/2\n']);
@@ -130,8 +130,8 @@ describe('kvorum', () => {
     expect((await run(['verify', '-', '--live'], { input: stdout })).code).toBe(0);
     await deleteKeys(store, { prefix: 'file/' });
     const halves = ['', first, `${first}\n{"end":true,"rows":2}`, `${first}\nno row`];
-    const refused = await Promise.all(halves.map((input) => run(['import', '-'], { input })));
-    expect(refused.map(({ code }) => code)).toEqual([1, 1, 1, 1]);
+    const rejected = await Promise.all(halves.map((input) => run(['import', '-'], { input })));
+    expect(rejected.map(({ code }) => code)).toEqual([1, 1, 1, 1]);
     expect(await run(['ls', 'file/'])).toMatchObject({ code: 0, stdout: Buffer.alloc(0) });
     expect((await run(['verify', '-', '--live'], { input: stdout })).code).toBe(1);
     expect((await run(['import', '-'], { input: stdout })).code).toBe(0);
@@ -143,18 +143,18 @@ describe('kvorum', () => {
     const script = `test -n "$KVORUM_LOCK_TOKEN" && exit 7`;
     expect(await codeOf('lock', 'job', '--', 'sh', '-c', script)).toBe(7);
     expect(await codeOf('lock', 'job', '--', 'no-such-command')).toBe(2);
-    const holding = codeOf('lock', 'job', '--ttl', '2s', '--', 'sleep', '60');
+    const lockHolder = codeOf('lock', 'job', '--ttl', '2s', '--', 'sleep', '60');
     await eventually('it is held', () => store.get('job'));
     expect(await codeOf('lock', 'job', '--timeout', '1s', '--', 'true')).toBe(1);
     await store.delete('job');
-    expect(await holding).toBe(5);
+    expect(await lockHolder).toBe(5);
   });
 
   it('runs a command for each job in a queue and retries failed jobs', async () => {
     const jobs = ['a', 'b'];
     for (const job of jobs)
       expect((await run(['enqueue', '{cli}/', job])).stdout.toString()).toMatch(/^\{cli\}\/\d{16}\.\w+\n$/);
-    const log = path.join(folder, 'jobs');
+    const log = path.join(directory, 'jobs');
     const script = `job=$(cat); echo "$job $KVORUM_KEY" >> ${log}; test $job != a || test $(grep -c ^a ${log}) = 2`;
     const command = ['--', 'sh', '-c', script];
     expect(await codeOf('consume', '{cli}/', '--until-empty', ...command)).toBe(0);
@@ -193,8 +193,8 @@ describe('kvorum', () => {
   });
 
   it('syncs keys to a directory and runs a command after each change', async () => {
-    const kept = path.join(folder, 'kept');
-    const log = path.join(folder, 'changes');
+    const kept = path.join(directory, 'kept');
+    const log = path.join(directory, 'changes');
     await store.put('kept/a', '1');
     await store.put('kept/../../outside', '1');
     let child: ChildProcess | undefined;
@@ -215,7 +215,7 @@ describe('kvorum', () => {
     expect(readdirSync(kept, { recursive: true }).sort()).toEqual(['.kvorum-watch', 'b', 'b/c']);
     child?.kill('SIGINT');
     expect((await watching).code).toBe(130);
-    expect(await codeOf('watch', 'kept/', '--sync-dir', folder)).toBe(2);
+    expect(await codeOf('watch', 'kept/', '--sync-dir', directory)).toBe(2);
   });
 
   it('deletes all keys with a prefix, but rejects an empty prefix', async () => {
@@ -226,7 +226,7 @@ describe('kvorum', () => {
   });
 
   it('restores a compacted version from the log archive', async () => {
-    const logged = new LoggedTable(1e6);
+    const logged = new LogArchiveHarness(1e6);
     try {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
       const key = Buffer.from('session');
@@ -235,7 +235,7 @@ describe('kvorum', () => {
       logged.source.write(0, { kind: 'changes', value: packChanges(changes, new Uint8Array(0)) });
       logged.source.apply(0);
       logged.follow(0);
-      await logged.mark();
+      await logged.takeRestorePoint();
       await logged.backUp();
       const archive = ['--archive', logged.source.target.description];
       const back = ['undo', 'archived', '--to', '5-1'];
@@ -260,9 +260,9 @@ describe('kvorum', () => {
     const blocks = [...page.matchAll(/```sh\n([^`]+)```/g)].map(([, block = '']) => block);
     const pasted = blocks.filter((block) => !/^(docker|kubectl)/.test(block));
     expect(pasted.length).toBeGreaterThan(3);
-    mkdirSync(path.join(folder, 'notes'));
+    mkdirSync(path.join(directory, 'notes'));
     // Put `kvorum` on the PATH as `npm link` does. The examples use jq only to extract the version.
-    const links = path.join(folder, 'links');
+    const links = path.join(directory, 'links');
     mkdirSync(links);
     const link = `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`;
     writeFileSync(path.join(links, 'kvorum'), link, { mode: 0o755 });
@@ -273,7 +273,7 @@ describe('kvorum', () => {
     `;
     const outputs = pasted.map((block) => {
       const env = { ...process.env, KVORUM_URL: cluster.workerUrl(0) };
-      const options = { cwd: folder, env, encoding: 'utf8' } as const;
+      const options = { cwd: directory, env, encoding: 'utf8' } as const;
       const { status, stdout, stderr } = spawnSync('bash', ['-c', surroundings + block], options);
       expect({ block, status, stderr }).toMatchObject({ block, status: 0 });
       return stdout;
@@ -293,7 +293,7 @@ describe('kvorum', () => {
       ['get', 'key', '-o', 'yaml'],
       ['get', 'key', '--endpoint', 'ftp://store'],
       ['put', 'refused'],
-      ['put', 'refused', `@${folder}/nothing-there`],
+      ['put', 'refused', `@${directory}/nothing-there`],
       ['put', 'refused', '@/dev/zero'],
       ['put', 'refused', 'not UTF-8: \ufffd'],
       ['put', 'refused', 'value', '--content-type', 'a\nb'],
@@ -303,22 +303,22 @@ describe('kvorum', () => {
       // A TTL without a unit is ambiguous: the client uses seconds, and settings use milliseconds.
       ['put', 'refused', 'value', '--ttl', '1800'],
       ['incr', 'refused', 'much'],
-      ['txn', `${folder}/nothing-there`],
-      ['import', `${folder}/nothing-there`],
+      ['txn', `${directory}/nothing-there`],
+      ['import', `${directory}/nothing-there`],
       ['watch'],
       ['lock', 'refused'],
     ];
-    const refused = async (words: string[]) => {
-      const { code, stdout, stderr } = await run(words);
-      expect({ words, code, stdout: stdout.toString() }).toEqual({ words, code: 2, stdout: '' });
+    const rejected = async (args: string[]) => {
+      const { code, stdout, stderr } = await run(args);
+      expect({ words: args, code, stdout: stdout.toString() }).toEqual({ words: args, code: 2, stdout: '' });
       expect(stderr).not.toBe('');
     };
-    await Promise.all(wrong.map(refused));
+    await Promise.all(wrong.map(rejected));
     expect(await codeOf('get', 'refused')).toBe(1);
   });
 
   it('loads neither Kubernetes code nor the launcher for a plain get', async () => {
-    const environment = { NODE_V8_COVERAGE: path.join(folder, 'loaded') };
+    const environment = { NODE_V8_COVERAGE: path.join(directory, 'loaded') };
     await run(['put', 'key', 'value']);
     expect((await run(['get', 'key'], { environment })).code).toBe(0);
     const loaded = loadedFiles(environment.NODE_V8_COVERAGE);
@@ -333,7 +333,7 @@ describe('kvorum', () => {
     const kubernetes = await FakeKubernetes.start(portOf);
     const environment = { KUBECONFIG: kubernetes.kubeconfig };
     const rows = 10_000;
-    const file = path.join(folder, 'rows');
+    const file = path.join(directory, 'rows');
     writeFileSync(file, exportedRows(rows));
     // Delete the pod that is sending the 4th response chunk, then the 8th, the 16th and so on.
     let parts = 0;
@@ -376,28 +376,28 @@ describe('kvorum', () => {
   });
 
   it('reports the impact of a worker failure and suggests the next command', async () => {
-    interface Told {
+    interface StatusOutput {
       workers: { id: string }[];
       findings: { next: string }[];
     }
-    const told = async (...words: string[]) => {
-      const { code, stdout } = await run([...words, '-o', 'json']);
-      return { code, ...(JSON.parse(stdout.toString()) as Told) };
+    const runJson = async (...args: string[]) => {
+      const { code, stdout } = await run([...args, '-o', 'json']);
+      return { code, ...(JSON.parse(stdout.toString()) as StatusOutput) };
     };
-    expect(await told('status', '--controller', cluster.controller)).toMatchObject({
+    expect(await runJson('status', '--controller', cluster.controller)).toMatchObject({
       code: 0,
       workers: [{ id: 'worker-1' }, { id: 'worker-2' }, { id: 'worker-3' }],
       findings: [],
     });
-    expect(await told('explain', 'key')).toMatchObject({ code: 0, findings: [] });
+    expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     const log = [{ next: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
     await eventually('the data loss is reported', async () => {
-      const [status, explained] = await Promise.all([told('status'), told('explain', 'key')]);
+      const [status, explained] = await Promise.all([runJson('status'), runJson('explain', 'key')]);
       return status.findings.length > 0 && explained.findings.length > 0 ? true : undefined;
     });
-    expect(await told('status')).toMatchObject({ code: 0, findings: log });
-    expect(await told('explain', 'key')).toMatchObject({ code: 0, findings: log });
+    expect(await runJson('status')).toMatchObject({ code: 0, findings: log });
+    expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: log });
     process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
     await eventually('keys cannot be used', async () => ((await codeOf('status')) === 1 ? true : undefined));
     expect(await codeOf('explain', 'key')).toBe(1);

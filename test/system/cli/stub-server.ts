@@ -3,7 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /** Starts the server. It responds with a problem document, or with a non-Kvorum HTML page if `code` is ''. */
-export async function answering(status: number, code: string): Promise<{ url: string; close: () => void }> {
+export async function startStubServer(
+  status: number,
+  code: string,
+): Promise<{ url: string; close: () => void }> {
   const server = createServer((request, response) => {
     request.resume().on('end', () => {
       const problem = { code, applied: 'nothing', status, detail: 'So it is.' };

@@ -1,11 +1,11 @@
 /** Helpers that start `kvorum ui` and open its URL as a browser would. */
 import type { ChildProcess } from 'node:child_process';
-import { kvorum, type Ended } from './command.js';
+import { kvorum, type CommandResult } from './command.js';
 
-const running: { child: ChildProcess; ended: Promise<Ended> }[] = [];
+const running: { child: ChildProcess; ended: Promise<CommandResult> }[] = [];
 
-/** Stops all processes started by `startPages`. */
-export async function endPages(): Promise<void> {
+/** Stops all processes started by `startUi`. */
+export async function stopUiProcesses(): Promise<void> {
   for (const { child, ended } of running.splice(0)) {
     child.kill('SIGTERM');
     await ended;
@@ -13,12 +13,9 @@ export async function endPages(): Promise<void> {
 }
 
 /** Starts `kvorum ui` and resolves to the URL that it prints. */
-export function startPages(
-  words: readonly string[],
-  environment: Record<string, string> = {},
-): Promise<string> {
+export function startUi(args: readonly string[], environment: Record<string, string> = {}): Promise<string> {
   return new Promise((resolve, reject) => {
-    const ended = kvorum([...words, 'ui', '--no-open'], {
+    const ended = kvorum([...args, 'ui', '--no-open'], {
       environment,
       started(child) {
         child.stdout?.on('data', (chunk: Buffer) => resolve(chunk.toString().trim()));
@@ -32,7 +29,7 @@ export function startPages(
 type PageRequest = Omit<RequestInit, 'headers'> & { headers?: Record<string, string> };
 
 /** Opens the URL and returns a fetch function that sends the session cookie. */
-export async function openPages(address: string) {
+export async function openUi(address: string) {
   const response = await fetch(address, { redirect: 'manual' });
   const cookie = (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
   const { origin } = new URL(address);

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { kvorum } from './command.js';
-import { endPages, openPages, startPages } from './ui-session.js';
+import { stopUiProcesses, openUi, startUi } from './ui-session.js';
 
 jest.setTimeout(120_000);
 
@@ -16,22 +16,22 @@ beforeAll(async () => {
   store = await new RunningApi({}, { allowedHosts: [] }).start();
 });
 afterAll(() => store.stop());
-afterEach(endPages);
+afterEach(stopUiProcesses);
 
 it('serves the web UI and proxies reads and writes', async () => {
-  const address = await startPages(['--endpoint', `http://127.0.0.1:1,${store.url('')}`]);
-  const ask = await openPages(address);
-  const page = await ask('/ui/');
+  const address = await startUi(['--endpoint', `http://127.0.0.1:1,${store.url('')}`]);
+  const fetchUi = await openUi(address);
+  const page = await fetchUi('/ui/');
   expect(page.headers.get('content-security-policy')).toContain("script-src 'self'");
   expect(await page.text()).toContain('ui/data-browser/main.js');
   const headers = { 'Idempotency-Key': 'once', 'Content-Type': 'text/plain', 'If-None-Match': '*' };
-  expect((await ask('/v1/kv?key=a/../b', { method: 'PUT', body: 'kept', headers })).status).toBe(201);
-  const found = await ask('/v1/kv?key=a/../b');
+  expect((await fetchUi('/v1/kv?key=a/../b', { method: 'PUT', body: 'kept', headers })).status).toBe(201);
+  const found = await fetchUi('/v1/kv?key=a/../b');
   expect([await found.text(), found.headers.get('content-type')]).toEqual(['kept', 'text/plain']);
-  expect((await ask('/v1/kv?key=none')).status).toBe(404);
+  expect((await fetchUi('/v1/kv?key=none')).status).toBe(404);
   // No controller address is configured.
-  expect(await (await ask('/ui/links.json')).json()).toEqual({ livePage: null });
-  expect((await ask('/')).headers.get('location')).toBe('/ui/');
+  expect(await (await fetchUi('/ui/links.json')).json()).toEqual({ livePage: null });
+  expect((await fetchUi('/')).headers.get('location')).toBe('/ui/');
 });
 
 it('discovers the status page through a worker, unless it belongs to another cluster', async () => {
@@ -43,29 +43,29 @@ it('discovers the status page through a worker, unless it belongs to another clu
     );
   });
   await new Promise<void>((resolve) => controller.listen(0, '127.0.0.1', resolve));
-  const livePage = `http://localhost:${(controller.address() as AddressInfo).port}/`;
-  const told = await new RunningApi({}, { allowedHosts: [], statusPageUrl: livePage }).start();
+  const statusPage = `http://localhost:${(controller.address() as AddressInfo).port}/`;
+  const configured = await new RunningApi({}, { allowedHosts: [], statusPageUrl: statusPage }).start();
   try {
-    const ofAnother = await openPages(await startPages(['--endpoint', told.url('')]));
+    const ofAnother = await openUi(await startUi(['--endpoint', configured.url('')]));
     expect((await ofAnother('/')).headers.get('location')).toBe('/ui/');
-    known.ports.push(told.port);
-    const own = await openPages(await startPages(['--endpoint', told.url('')]));
+    known.ports.push(configured.port);
+    const own = await openUi(await startUi(['--endpoint', configured.url('')]));
     expect(await (await own('/')).text()).toBe('the live page');
   } finally {
-    await told.stop();
+    await configured.stop();
     controller.close();
   }
 });
 
 it('requires the secret URL and rejects cross-origin requests', async () => {
-  const address = await startPages(['--endpoint', store.url('')]);
+  const address = await startUi(['--endpoint', store.url('')]);
   const { origin } = new URL(address);
   expect((await fetch(`${origin}/v1/keys`)).status).toBe(403);
   expect((await fetch(`${origin}/open/guessed`, { redirect: 'manual' })).status).toBe(403);
-  const ask = await openPages(address);
-  expect((await ask('/v1/keys')).status).toBe(200);
+  const fetchUi = await openUi(address);
+  expect((await fetchUi('/v1/keys')).status).toBe(200);
   const foreign = { Origin: 'https://elsewhere.example', 'Sec-Fetch-Site': 'cross-site' };
-  expect((await ask('/v1/keys', { headers: foreign })).status).toBe(403);
+  expect((await fetchUi('/v1/keys', { headers: foreign })).status).toBe(403);
 });
 
 it('exits with 3 if the cluster is unreachable', async () => {

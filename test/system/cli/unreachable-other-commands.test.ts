@@ -9,21 +9,21 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { enqueue, connect } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
-import { hostileServer, manners } from '../client/hostile-server.js';
-import { answering } from './stub-server.js';
+import { hostileServer, serverFaults } from '../client/hostile-server.js';
+import { startStubServer } from './stub-server.js';
 import type { Commands } from './command-batch.js';
 
 jest.setTimeout(240_000);
 
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-out-of-reach-'));
-const rows = path.join(folder, 'rows.ndjson');
-const transaction = path.join(folder, 'transaction.json');
-const backups = path.join(folder, 'backups');
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-out-of-reach-'));
+const rows = path.join(directory, 'rows.ndjson');
+const transaction = path.join(directory, 'transaction.json');
+const backups = path.join(directory, 'backups');
 const closers: (() => void)[] = [];
 
 type Place = 'nobody' | 'unauthorized' | 'malformed' | 'no quorum' | 'no store' | 'breaks off';
 
-interface Asking {
+interface CommandCase {
   words: string[];
   /**
    * The exit code if no complete response arrives. Some writing commands probe the cluster first, and exit
@@ -35,7 +35,7 @@ interface Asking {
 }
 
 const away: Place[] = ['nobody', 'no quorum', 'breaks off'];
-const commands: Asking[] = [
+const commands: CommandCase[] = [
   { words: ['get', 'key', '--at-version', '1-1'], unsure: 3 },
   { words: ['rm', '-r', 'prefix'], unsure: 5 },
   { words: ['ls'], unsure: 3 },
@@ -68,26 +68,26 @@ beforeAll(async () => {
   const archive = new URL('../../../../test/fixtures/backup-0.2.0.tar.gz', import.meta.url).pathname;
   mkdirSync(backups);
   expect(spawnSync('tar', ['xzf', archive, '-C', backups]).status).toBe(0);
-  const nobody = await hostileServer(() => undefined);
-  nobody.close();
-  const breaking = await hostileServer(manners['closes within the body']);
+  const silentServer = await hostileServer(() => undefined);
+  silentServer.close();
+  const breaking = await hostileServer(serverFaults['closes within the body']);
   closers.push(breaking.close);
-  const answer = async (status: number, code: string) => {
-    const { url, close } = await answering(status, code);
+  const response = async (status: number, code: string) => {
+    const { url, close } = await startStubServer(status, code);
     closers.push(close);
     return url;
   };
-  places.set('nobody', { url: nobody.url, ending: 3 });
-  places.set('unauthorized', { url: await answer(401, 'unauthorized'), ending: 4 });
-  places.set('malformed', { url: await answer(400, 'malformed-key'), ending: 2 });
-  places.set('no quorum', { url: await answer(503, 'no-quorum'), ending: 3 });
-  places.set('no store', { url: await answer(200, ''), ending: 'unsure' });
+  places.set('nobody', { url: silentServer.url, ending: 3 });
+  places.set('unauthorized', { url: await response(401, 'unauthorized'), ending: 4 });
+  places.set('malformed', { url: await response(400, 'malformed-key'), ending: 2 });
+  places.set('no quorum', { url: await response(503, 'no-quorum'), ending: 3 });
+  places.set('no store', { url: await response(200, ''), ending: 'unsure' });
   places.set('breaks off', { url: breaking.url, ending: 'unsure' });
 });
 
 afterAll(() => {
   for (const close of closers) close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 it('every command exits with the code for its failure and prints nothing to stdout', async () => {
@@ -149,7 +149,7 @@ function codesOf(lines: Commands): Promise<{ codes: number[]; stdout: string }> 
   let stdout = '';
   let codes: number[] = [];
   child.stdout?.setEncoding('utf8').on('data', (chunk: string) => (stdout += chunk));
-  child.once('message', (told) => (codes = told as number[]));
+  child.once('message', (message) => (codes = message as number[]));
   child.send(lines);
   return new Promise((resolve, reject) => {
     child.once('error', reject);

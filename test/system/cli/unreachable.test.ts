@@ -3,8 +3,8 @@
  * each kind of failure. `unreachable-other-commands.test.ts` covers the remaining commands.
  */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
-import { hostileServer, manners, type HostileServer } from '../client/hostile-server.js';
-import { answering } from './stub-server.js';
+import { hostileServer, serverFaults, type HostileServer } from '../client/hostile-server.js';
+import { startStubServer } from './stub-server.js';
 import { kvorum } from './command.js';
 
 jest.setTimeout(240_000);
@@ -24,13 +24,13 @@ afterEach(() => {
   for (const close of closers.splice(0)) close();
 });
 
-async function hostile(manner: keyof typeof manners): Promise<HostileServer> {
-  const server = await hostileServer(manners[manner]);
+async function hostile(fault: keyof typeof serverFaults): Promise<HostileServer> {
+  const server = await hostileServer(serverFaults[fault]);
   closers.push(server.close);
   return server;
 }
 
-const answers = [
+const responses = [
   { status: 401, code: 'unauthorized', ending: 4 },
   { status: 403, code: 'origin-not-allowed', ending: 4 },
   { status: 503, code: 'no-quorum', ending: 3 },
@@ -59,10 +59,10 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
   it(`exits with 3 if the connection is refused, and with ${unsure} if no complete response arrives`, async () => {
     const { url, close } = await hostile('is silent');
     close();
-    const names = Object.keys(manners) as (keyof typeof manners)[];
+    const names = Object.keys(serverFaults) as (keyof typeof serverFaults)[];
     const codes = names.map(async (name) => [name, await codeAt((await hostile(name)).url, '1s')]);
-    const [refused, ...silent] = await Promise.all([codeAt(url), ...codes]);
-    expect(refused).toBe(3);
+    const [rejected, ...silent] = await Promise.all([codeAt(url), ...codes]);
+    expect(rejected).toBe(3);
     expect(silent).toEqual(names.map((name) => [name, unsure]));
   });
 
@@ -73,22 +73,22 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
   });
 
   it('maps each error response to its exit code', async () => {
-    const found = answers.map(async ({ status, code }) => {
-      const { url, close } = await answering(status, code);
+    const found = responses.map(async ({ status, code }) => {
+      const { url, close } = await startStubServer(status, code);
       closers.push(close);
       return codeAt(url);
     });
-    const expected = answers.map(({ ending }) => (ending === 'unsure' ? unsure : ending));
+    const expected = responses.map(({ ending }) => (ending === 'unsure' ? unsure : ending));
     expect(await Promise.all(found)).toEqual(expected);
   });
 });
 
 describe('Ctrl-C', () => {
   it.each([
-    { name: 'get', said: '' },
-    { name: 'put', said: 'the write may have been applied' },
-    { name: 'rm', said: 'the write may have been applied' },
-  ] as const)('terminates $name with exit status 130', async ({ name, said }) => {
+    { name: 'get', message: '' },
+    { name: 'put', message: 'the write may have been applied' },
+    { name: 'rm', message: 'the write may have been applied' },
+  ] as const)('terminates $name with exit status 130', async ({ name, message }) => {
     const { url, requests } = await hostile('is silent');
     const { code, stderr } = await kvorum([...commands[name].words, '--endpoint', url], {
       started(child) {
@@ -98,6 +98,6 @@ describe('Ctrl-C', () => {
       },
     });
     expect(code).toBe(130);
-    expect(stderr).toContain(said);
+    expect(stderr).toContain(message);
   });
 });

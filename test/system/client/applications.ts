@@ -17,7 +17,7 @@ import {
 export interface Applications {
   store: Collection<string>;
   /** Injects faults. The workloads run until it resolves. */
-  harm: () => Promise<void>;
+  injectFault: () => Promise<void>;
   /** Imports keys with the prefix `rows/`, and throws on failure. It is called repeatedly. */
   importRows: () => Promise<unknown>;
   rows: number;
@@ -33,10 +33,15 @@ export interface Found {
 
 const watchedKeys = 10;
 
-export async function runApplications({ store, harm, importRows, rows }: Applications): Promise<Found> {
+export async function runApplications({
+  store,
+  injectFault,
+  importRows,
+  rows,
+}: Applications): Promise<Found> {
   const watched = store.collection('watched/');
-  let isHarmDone = false;
-  const isOver = () => isHarmDone;
+  let isFaultOver = false;
+  const isOver = () => isFaultOver;
   const following = follow(watched);
   const [written, imports, lockProblems, jobProblems, counted] = await Promise.all([
     write(watched, isOver),
@@ -44,7 +49,7 @@ export async function runApplications({ store, harm, importRows, rows }: Applica
     holdLock(store, isOver),
     doJobs(store, isOver),
     repeat(isOver, () => increment(store, 'sum')),
-    harm().finally(() => (isHarmDone = true)),
+    injectFault().finally(() => (isFaultOver = true)),
   ]);
   await watched.put('end', '');
   const problems = [...lockProblems, ...jobProblems, ...missedIn(written, await following)];
@@ -73,29 +78,27 @@ async function write(kv: Collection<string>, isOver: () => boolean): Promise<str
 
 /** Collects all watch events until the key `end` is written. */
 async function follow(kv: Collection<string>): Promise<string[]> {
-  const told: string[] = [];
+  const delivered: string[] = [];
   for await (const change of watch(kv, { initial: true })) {
     if (change.type !== 'put') continue;
     if (change.key === 'end') break;
-    told.push(`${change.key} ${change.version}`);
+    delivered.push(`${change.key} ${change.version}`);
   }
-  return told;
+  return delivered;
 }
 
 /**
  * Compares writes with watch events, per key. Of the writes before the watch started, only the last is
  * delivered.
  */
-function missedIn(written: readonly string[], told: readonly string[]): string[] {
+function missedIn(written: readonly string[], delivered: readonly string[]): string[] {
   return Array.from({ length: watchedKeys }, (_, key) => key).flatMap((key) => {
     const ofKey = (line: string) => line.startsWith(`${key} `);
-    const heard = told.filter(ofKey);
+    const seen = delivered.filter(ofKey);
     const expected = written.filter(ofKey);
-    const from = expected.indexOf(heard[0] ?? '');
-    const isSame = from >= 0 && heard.join() === expected.slice(from).join();
-    return isSame
-      ? []
-      : [`key ${key}: ${heard.length} changes were delivered and ${expected.length} written`];
+    const from = expected.indexOf(seen[0] ?? '');
+    const isSame = from >= 0 && seen.join() === expected.slice(from).join();
+    return isSame ? [] : [`key ${key}: ${seen.length} changes were delivered and ${expected.length} written`];
   });
 }
 

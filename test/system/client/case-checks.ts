@@ -9,8 +9,8 @@ export interface ClientCase {
 type Thrown = abstract new (...given: never[]) => Error;
 
 export function equal(actual: unknown, expected: unknown): void {
-  const [found, wanted] = [actual, expected].map((value) => JSON.stringify(value));
-  if (found !== wanted) throw new Error(`${found} instead of ${wanted}`);
+  const [found, desired] = [actual, expected].map((value) => JSON.stringify(value));
+  if (found !== desired) throw new Error(`${found} instead of ${desired}`);
 }
 
 export async function throws<Kind extends Thrown>(

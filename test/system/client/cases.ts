@@ -3,7 +3,7 @@
  * store in every supported runtime, so they import only the client. Each case uses its own keys.
  */
 import { equal, throws, type ClientCase } from './case-checks.js';
-import { manyKeysCases } from './multi-key-cases.js';
+import { multiKeyCases } from './multi-key-cases.js';
 import { queueCases } from './queue-cases.js';
 import { transferCases } from './transfer-cases.js';
 import {
@@ -206,7 +206,7 @@ const calls: ClientCase[] = [
 export const keyCases: readonly ClientCase[] = [...values, ...conditions, ...calls];
 export const clientCases: readonly ClientCase[] = [
   ...keyCases,
-  ...manyKeysCases,
+  ...multiKeyCases,
   ...queueCases,
   ...transferCases,
 ];

@@ -52,10 +52,10 @@ class UnreliableNetwork {
   }
 }
 
-type Told = Applied | 'once';
+type ReportedOutcome = Applied | 'once';
 
 /** Makes a random write, and returns its idempotency key and reported outcome. */
-async function anyCall(fetch: Fetch): Promise<{ name: string; told: Told }> {
+async function anyCall(fetch: Fetch): Promise<{ name: string; reported: ReportedOutcome }> {
   let name = '';
   const kv = connect('http://store', {
     timeoutMs: 400,
@@ -71,11 +71,11 @@ async function anyCall(fetch: Fetch): Promise<{ name: string; told: Told }> {
     else if (kind < 0.6) await kv.put(key, 'value');
     else if (kind < 0.8) {
       const receipt = await kv.delete(key);
-      return { name, told: receipt === undefined ? 'nothing' : 'once' };
+      return { name, reported: receipt === undefined ? 'nothing' : 'once' };
     } else await kv.update(key, (value = '') => `${value}.`);
-    return { name, told: 'once' };
+    return { name, reported: 'once' };
   } catch (error) {
-    if (error instanceof KvorumError) return { name, told: error.applied };
+    if (error instanceof KvorumError) return { name, reported: error.applied };
     throw error;
   }
 }
@@ -83,19 +83,21 @@ async function anyCall(fetch: Fetch): Promise<{ name: string; told: Told }> {
 describe('on a network that drops and delays messages', () => {
   it('the reported outcome of a write matches how often it was applied', async () => {
     const network = new UnreliableNetwork();
-    const calls: { name: string; told: Told }[] = [];
+    const calls: { name: string; reported: ReportedOutcome }[] = [];
     const call = async () => {
       for (let turn = 0; turn < callsEach; turn += 1) calls.push(await anyCall(network.fetch));
     };
     await Promise.all(Array.from({ length: callers }, call));
     await network.settled();
     const times = ({ name }: { name: string }) => network.applied.get(name) ?? 0;
-    const told = (what: Told) => calls.filter((one) => one.told === what);
-    expect(told('once').filter((one) => times(one) !== 1)).toEqual([]);
-    expect(told('nothing').filter((one) => times(one) !== 0)).toEqual([]);
-    expect(told('unknown').filter((one) => times(one) > 1)).toEqual([]);
+    const reported = (what: ReportedOutcome) => calls.filter((one) => one.reported === what);
+    expect(reported('once').filter((one) => times(one) !== 1)).toEqual([]);
+    expect(reported('nothing').filter((one) => times(one) !== 0)).toEqual([]);
+    expect(reported('unknown').filter((one) => times(one) > 1)).toEqual([]);
     // All three outcomes occurred, and some writes with an unknown outcome were applied.
-    expect(Math.min(told('once').length, told('nothing').length, told('unknown').length)).toBeGreaterThan(10);
-    expect(told('unknown').some((one) => times(one) === 1)).toBe(true);
+    expect(
+      Math.min(reported('once').length, reported('nothing').length, reported('unknown').length),
+    ).toBeGreaterThan(10);
+    expect(reported('unknown').some((one) => times(one) === 1)).toBe(true);
   });
 });

@@ -1,12 +1,12 @@
 import { afterAll, describe, expect, it } from '@jest/globals';
-import { compileFaults, documentsWithCode, pasteCode, removePasted } from './documented-code.js';
+import { compileErrors, documentsWithCode, writeExamples, removeExamples } from './documented-code.js';
 
-afterAll(removePasted);
+afterAll(removeExamples);
 
 describe('the TypeScript in the documentation', () => {
   it('compiles', () => {
-    const files = documentsWithCode.flatMap((document) => pasteCode(document));
+    const files = documentsWithCode.flatMap((document) => writeExamples(document));
     expect(files.length).toBeGreaterThan(5);
-    expect(compileFaults(files)).toEqual([]);
+    expect(compileErrors(files)).toEqual([]);
   }, 120_000);
 });

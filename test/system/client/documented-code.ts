@@ -7,7 +7,7 @@ const root = path.resolve(import.meta.dirname, '../../../..');
 /**
  * The output directory. It is inside the repository, as the documentation instructs, so the client resolves.
  */
-const folder = path.join(root, 'dist', `pasted-${process.pid}`);
+const directory = path.join(root, 'dist', `pasted-${process.pid}`);
 
 /** The documents whose TypeScript examples are compiled and run. */
 export const documentsWithCode = [
@@ -25,22 +25,22 @@ export const documentsWithCode = [
 /**
  * Writes each example to a file and returns the paths. `change` can rewrite the code, such as its addresses.
  */
-export function pasteCode(document: string, change = (code: string) => code): string[] {
+export function writeExamples(document: string, change = (code: string) => code): string[] {
   const text = readFileSync(path.join(root, document), 'utf8');
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   return [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = ''], index) => {
-    const file = path.join(folder, `${document.replaceAll(/\W/g, '-')}-${index}.mts`);
+    const file = path.join(directory, `${document.replaceAll(/\W/g, '-')}-${index}.mts`);
     writeFileSync(file, change(code));
     return file;
   });
 }
 
-export function removePasted(): void {
-  rmSync(folder, { recursive: true, force: true });
+export function removeExamples(): void {
+  rmSync(directory, { recursive: true, force: true });
 }
 
 /** Transpiles an example to JavaScript that any Node.js version can run, and returns its path. */
-export function runnable(file: string): string {
+export function transpileExample(file: string): string {
   const { outputText } = ts.transpileModule(readFileSync(file, 'utf8'), {
     compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },
   });
@@ -50,7 +50,7 @@ export function runnable(file: string): string {
 }
 
 /** Returns the diagnostics from compiling the files in strict mode. */
-export function compileFaults(files: string[]): string[] {
+export function compileErrors(files: string[]): string[] {
   const program = ts.createProgram(files, {
     strict: true,
     noEmit: true,

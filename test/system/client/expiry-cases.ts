@@ -19,7 +19,7 @@ async function minutesLeft(kv: Parameters<typeof inspect>[0], key: string): Prom
   return seconds === undefined ? undefined : Math.ceil(seconds / 60 - 0.001);
 }
 
-export const endingCases: readonly ClientCase[] = [
+export const expiryCases: readonly ClientCase[] = [
   {
     name: 'deletes dependent keys together with their owner',
     async run(kv) {
@@ -185,14 +185,14 @@ export const endingCases: readonly ClientCase[] = [
       equal((await kv.get('greeting'))?.value, 'hullo');
       await undo(kv, 'greeting', { to: first.version });
       equal((await kv.get('greeting'))?.value, 'hello');
-      const told = [];
-      for await (const row of history(kv, 'greeting')) told.push(row);
-      equal(told.length, 7);
-      equal(told.slice(5), [
+      const reported = [];
+      for await (const row of history(kv, 'greeting')) reported.push(row);
+      equal(reported.length, 7);
+      equal(reported.slice(5), [
         { version: second.version, deleted: false, bytes: 5 },
         { version: first.version, deleted: false, bytes: 5, created: true },
       ]);
-      equal(told[2], { version: deletion?.version, deleted: true, bytes: 0 });
+      equal(reported[2], { version: deletion?.version, deleted: true, bytes: 0 });
     },
   },
   {

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 
 const head = 'HTTP/1.1 200 OK\r\nETag: "1-1"\r\nContent-Length: 5\r\n';
 
-export const manners = {
+export const serverFaults = {
   'is silent': () => undefined,
   'closes the connection': (socket: Socket) => socket.destroy(),
   'stalls within the header': (socket: Socket) => socket.write('HTTP/1.1 200 OK\r\nETa'),
@@ -25,7 +25,7 @@ export interface HostileServer {
   close: () => void;
 }
 
-export async function hostileServer(answer: (socket: Socket) => unknown): Promise<HostileServer> {
+export async function hostileServer(response: (socket: Socket) => unknown): Promise<HostileServer> {
   const sockets = new Set<Socket>();
   let requests = 0;
   const server = createServer((socket) => {
@@ -33,7 +33,7 @@ export async function hostileServer(answer: (socket: Socket) => unknown): Promis
     socket.on('error', () => undefined);
     socket.once('data', () => {
       requests += 1;
-      answer(socket);
+      response(socket);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

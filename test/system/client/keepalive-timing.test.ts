@@ -16,30 +16,30 @@ const after = (monotonicMs: number, wallMs = monotonicMs) => ({
 });
 
 describe('keepalive timing', () => {
-  const holding = startKeepaliveTiming(since, 15_000);
+  const timing = startKeepaliveTiming(since, 15_000);
 
   it('measures the TTL from the request and expires 10% early', () => {
-    expect(remainingHoldMs(holding, after(0))).toBe(13_500);
-    expect(remainingHoldMs(holding, after(13_400))).toBe(100);
-    expect(remainingHoldMs(holding, after(14_000))).toBe(0);
+    expect(remainingHoldMs(timing, after(0))).toBe(13_500);
+    expect(remainingHoldMs(timing, after(13_400))).toBe(100);
+    expect(remainingHoldMs(timing, after(14_000))).toBe(0);
   });
 
   it('uses whichever clock has advanced further, because one may have stopped', () => {
-    expect(remainingHoldMs(holding, after(1_000, 13_400))).toBe(100);
-    expect(remainingHoldMs(holding, after(13_400, -60_000))).toBe(100);
+    expect(remainingHoldMs(timing, after(1_000, 13_400))).toBe(100);
+    expect(remainingHoldMs(timing, after(13_400, -60_000))).toBe(100);
   });
 
   it('renews after a third of the TTL, and retries soon after a failure', () => {
-    expect(holding.renewAtMs).toBe(since.monotonicMs + 5_000);
-    expect(timingAfterFailure(holding, after(6_000)).renewAtMs).toBe(since.monotonicMs + 6_250);
+    expect(timing.renewAtMs).toBe(since.monotonicMs + 5_000);
+    expect(timingAfterFailure(timing, after(6_000)).renewAtMs).toBe(since.monotonicMs + 6_250);
     expect(timingAfterFailure(startKeepaliveTiming(since, 300), after(200)).renewAtMs).toBe(
       since.monotonicMs + 300,
     );
   });
 
   it('checks every second, or ten times per TTL if that is more often', () => {
-    expect(nextCheckDelayMs(holding, after(0))).toBe(1_000);
-    expect(nextCheckDelayMs(holding, after(13_400))).toBe(100);
+    expect(nextCheckDelayMs(timing, after(0))).toBe(1_000);
+    expect(nextCheckDelayMs(timing, after(13_400))).toBe(100);
     expect(nextCheckDelayMs(startKeepaliveTiming(since, 2_000), after(0))).toBe(200);
   });
 });

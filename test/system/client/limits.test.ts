@@ -16,7 +16,7 @@ import {
 } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 import { until } from '../../support/until.js';
-import { hostileServer, manners, type HostileServer } from './hostile-server.js';
+import { hostileServer, serverFaults, type HostileServer } from './hostile-server.js';
 
 const timeoutMs = 300;
 const servers: HostileServer[] = [];
@@ -25,8 +25,8 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-async function start(manner: keyof typeof manners): Promise<HostileServer> {
-  const server = await hostileServer(manners[manner]);
+async function start(fault: keyof typeof serverFaults): Promise<HostileServer> {
+  const server = await hostileServer(serverFaults[fault]);
   servers.push(server);
   return server;
 }
@@ -34,12 +34,12 @@ async function start(manner: keyof typeof manners): Promise<HostileServer> {
 /** Returns a `fetch` that uses an in-memory store, except for URLs to which `instead` responds. */
 function storeBeside(instead: (url: string) => ReturnType<Fetch> | undefined) {
   const store = new MemoryStore();
-  const asked: string[] = [];
+  const requested: string[] = [];
   const fetch: Fetch = (url, init) => {
-    asked.push(url.replace(/\?.*/, ''));
+    requested.push(url.replace(/\?.*/, ''));
     return instead(url) ?? store.fetch(url, init);
   };
-  return { fetch, asked, store };
+  return { fetch, asked: requested, store };
 }
 
 const never = () => new Promise<never>(() => undefined);
@@ -78,15 +78,18 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
 const others = ['connect', 'json', 'consume'];
 
 describe('a call', () => {
-  it.each(Object.keys(manners) as (keyof typeof manners)[])('terminates if the server %s', async (manner) => {
-    const { url, requests } = await start(manner);
-    const kv = connect(url, { timeoutMs });
-    await expect(kv.get('key')).rejects.toThrow(UnavailableError);
-    await expect(kv.put('key', 'value')).rejects.toThrow(UnknownOutcomeError);
-    await expect(kv.delete('key')).rejects.toMatchObject({ applied: 'unknown', code: 'no-response' });
-    await expect(kv.update('key', () => 'value')).rejects.toThrow(KvorumError);
-    expect(requests()).toBeGreaterThan(3);
-  });
+  it.each(Object.keys(serverFaults) as (keyof typeof serverFaults)[])(
+    'terminates if the server %s',
+    async (fault) => {
+      const { url, requests } = await start(fault);
+      const kv = connect(url, { timeoutMs });
+      await expect(kv.get('key')).rejects.toThrow(UnavailableError);
+      await expect(kv.put('key', 'value')).rejects.toThrow(UnknownOutcomeError);
+      await expect(kv.delete('key')).rejects.toMatchObject({ applied: 'unknown', code: 'no-response' });
+      await expect(kv.update('key', () => 'value')).rejects.toThrow(KvorumError);
+      expect(requests()).toBeGreaterThan(3);
+    },
+  );
 
   it('to any exported function terminates if the response stalls', async () => {
     const exported = Object.entries(client).filter(([, one]) => typeof one === 'function');
@@ -146,8 +149,8 @@ describe('a call', () => {
       connect('http://store', { fetch, timeoutMs, token: () => 'two\nlines' }).delete('key'),
       connect('http://localhost:6000', { timeoutMs }).put('key', 'value'),
     ];
-    const refusal = { name: 'InvalidRequestError', applied: 'nothing' };
-    await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject(refusal)));
+    const rejection = { name: 'InvalidRequestError', applied: 'nothing' };
+    await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject(rejection)));
     expect(asked).toEqual([]);
     expect(() => connect('http://localhost:74011')).toThrow(InvalidRequestError);
     await connect('http://store', { fetch, token: 'from a file\n' }).put('key', 'value');
@@ -182,8 +185,8 @@ describe('a call', () => {
 
 describe('with several endpoints', () => {
   it('a call fails over from a broken or unresponsive endpoint, and later calls avoid it', async () => {
-    for (const manner of ['closes the connection', 'is silent'] as const) {
-      const { url, requests } = await start(manner);
+    for (const fault of ['closes the connection', 'is silent'] as const) {
+      const { url, requests } = await start(fault);
       const { fetch, asked } = storeBeside((to) => (to.startsWith(url) ? globalThis.fetch(to) : undefined));
       // Each client starts at a random endpoint.
       const clients = Array.from({ length: 8 }, () => connect([url, 'http://store'], { fetch }));
@@ -198,14 +201,14 @@ describe('with several endpoints', () => {
 
   it('a call waits for a slow endpoint that passes its liveness check', async () => {
     const store = new MemoryStore();
-    const asked: string[] = [];
+    const requested: string[] = [];
     const fetch: Fetch = async (url, init) => {
-      asked.push(url.replace(/\?.*/, ''));
+      requested.push(url.replace(/\?.*/, ''));
       if (!url.endsWith('/livez')) await new Promise((resolve) => setTimeout(resolve, 1_500));
       return store.fetch(url, init);
     };
     await connect(['http://one', 'http://two'], { fetch }).put('key', 'value');
-    expect(asked.length).toBe(2);
-    expect(asked[1]).toBe(`${new URL(asked[0] ?? '').origin}/livez`);
+    expect(requested.length).toBe(2);
+    expect(requested[1]).toBe(`${new URL(requested[0] ?? '').origin}/livez`);
   });
 });

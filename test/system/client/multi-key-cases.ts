@@ -24,7 +24,7 @@ import {
   type Collection,
 } from '@kvorum/client';
 import { equal, throws, type ClientCase } from './case-checks.js';
-import { endingCases } from './expiry-cases.js';
+import { expiryCases } from './expiry-cases.js';
 
 async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const found: Item[] = [];
@@ -89,9 +89,9 @@ const many: ClientCase[] = [
         raw,
         keys.map((key) => ({ op: 'get', key })),
       );
-      const isWhole = (one: Uint8Array | undefined) => one?.every((byte, index) => byte === value[index]);
+      const isIntact = (one: Uint8Array | undefined) => one?.every((byte, index) => byte === value[index]);
       equal(
-        found.map((result) => result.type === 'done' && isWhole(result.value) && result.value?.length),
+        found.map((result) => result.type === 'done' && isIntact(result.value) && result.value?.length),
         keys.map(() => value.length),
       );
     },
@@ -132,7 +132,7 @@ const many: ClientCase[] = [
 ];
 
 /** Collects watch events as text, without versions, until `isLast` returns true. */
-async function told(
+async function collectEvents(
   changes: AsyncIterable<Change<string>>,
   isLast: (change: Change<string>) => boolean,
 ): Promise<string[]> {
@@ -153,7 +153,7 @@ const watches: ClientCase[] = [
       await kv.put('config/b', '2');
       const configs = kv.collection('config/');
       let isLive = false;
-      const telling = told(watch(configs, { initial: true }), (change) => {
+      const telling = collectEvents(watch(configs, { initial: true }), (change) => {
         isLive ||= change.type === 'synced';
         return change.type === 'delete';
       });
@@ -313,7 +313,7 @@ const locks: ClientCase[] = [
         { type: 'conflict', key: 'nobody', version: undefined },
       ]);
       await kv.put('brief', 'bob', { ttl: 0.3 });
-      const telling = told(watch(kv, { initial: true }), (change) => change.type === 'delete');
+      const telling = collectEvents(watch(kv, { initial: true }), (change) => change.type === 'delete');
       await until(() => isAbsent(kv, 'brief'));
       equal((await telling).at(-1), 'delete brief');
       await throws(ConflictError, () => renew(kv, 'brief', 60));
@@ -374,10 +374,10 @@ const locks: ClientCase[] = [
   },
 ];
 
-export const manyKeysCases: readonly ClientCase[] = [
+export const multiKeyCases: readonly ClientCase[] = [
   ...many,
   ...watches,
   ...counters,
   ...locks,
-  ...endingCases,
+  ...expiryCases,
 ];

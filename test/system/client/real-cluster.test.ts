@@ -12,10 +12,10 @@ import { kvorum } from '../cli/command.js';
 import { ProcessCluster } from '../process/cluster.js';
 import { runApplications } from './applications.js';
 import { clientCases, runCase } from './cases.js';
-import { CuttingWays } from './truncating-proxies.js';
+import { TruncatingProxies } from './truncating-proxies.js';
 import { exportedRows } from './exported-rows.js';
 import { killWorkers } from './worker-killer.js';
-import { documentsWithCode, pasteCode, removePasted, runnable } from './documented-code.js';
+import { documentsWithCode, writeExamples, removeExamples, transpileExample } from './documented-code.js';
 import { counterPrefix, sharedKeys, sharedPrefix, type WriterReport } from './writer.js';
 
 const programs = 4;
@@ -23,7 +23,7 @@ const writes = Number(process.env.KVORUM_TEST_CLIENT_WRITES ?? 1_000);
 const rows = 10_000;
 const killsMin = 4;
 const children = new Set<ChildProcess>();
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-client-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-client-'));
 let cluster: ProcessCluster;
 let urls: string[];
 
@@ -35,8 +35,8 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  removePasted();
-  rmSync(folder, { recursive: true, force: true });
+  removeExamples();
+  rmSync(directory, { recursive: true, force: true });
   for (const child of children) child.kill('SIGKILL');
   await cluster.stop();
 });
@@ -50,33 +50,33 @@ describe('a real cluster', () => {
     const toCluster = (code: string) =>
       code.replaceAll(/localhost:740(\d)/g, (_, worker) => `127.0.0.1:${cluster.port + Number(worker)}`);
     const outputs: string[] = [];
-    for (const file of pasteCode(document, toCluster)) outputs.push(await run(runnable(file)));
+    for (const file of writeExamples(document, toCluster)) outputs.push(await run(transpileExample(file)));
     expect(outputs.length).toBeGreaterThan(0);
     if (document === 'README.md') expect(outputs[0]).toContain(`value: 'ada'`);
   });
 
   it('delivers each watch event exactly once, wherever a response is truncated', async () => {
-    const ways = await CuttingWays.to(urls);
+    const ways = await TruncatingProxies.to(urls);
     try {
-      const told: string[] = [];
+      const reported: string[] = [];
       for await (const change of watch(connect(ways.urls), { prefix: '{cut}', initial: true })) {
-        if (change.type === 'put') told.push(change.value);
+        if (change.type === 'put') reported.push(change.value);
         if (ways.isOver) break;
-        await connect(urls).put('{cut}', String(told.length));
+        await connect(urls).put('{cut}', String(reported.length));
       }
-      expect(told).toEqual(told.map((_, index) => String(index)));
+      expect(reported).toEqual(reported.map((_, index) => String(index)));
       expect(ways.cuts).toBeGreaterThan(200);
-      expect(told.length).toBeGreaterThan(200);
+      expect(reported.length).toBeGreaterThan(200);
     } finally {
       ways.close();
     }
   });
 
   it(`keeps its guarantees for ${programs} writers with ${writes} writes and for other workloads while workers are killed`, async () => {
-    const file = path.join(folder, 'rows');
+    const file = path.join(directory, 'rows');
     writeFileSync(file, exportedRows(rows));
-    const command = async (...words: string[]) => {
-      const { code, stderr } = await kvorum(words, { environment: { KVORUM_URL: urls.join(',') } });
+    const command = async (...args: string[]) => {
+      const { code, stderr } = await kvorum(args, { environment: { KVORUM_URL: urls.join(',') } });
       expect(code === 0 ? 'done' : `${code} ${stderr}`).toBe('done');
     };
     let isWritten = false;
@@ -85,7 +85,7 @@ describe('a real cluster', () => {
       store: connect(urls, { timeoutMs: 50_000 }),
       rows,
       importRows: () => command('import', file),
-      harm: async () => {
+      injectFault: async () => {
         const writing = writers.finally(() => (isWritten = true));
         await killWorkers(cluster, (kills) => isWritten && kills >= killsMin);
         await writing;
@@ -105,14 +105,14 @@ async function checkReports(reports: readonly WriterReport[]): Promise<void> {
   const store = connect(urls, { timeoutMs: 50_000 });
   const logs = store.collection(sharedPrefix, json<string[]>());
   const found = await Promise.all(Array.from({ length: sharedKeys }, (_, key) => logs.get(String(key))));
-  const marks = found.flatMap((entry) => entry?.value ?? []);
-  const applied = new Set(marks);
-  expect(applied.size).toBe(marks.length);
+  const writeIds = found.flatMap((entry) => entry?.value ?? []);
+  const applied = new Set(writeIds);
+  expect(applied.size).toBe(writeIds.length);
   expect(sum('applied').length + sum('counted').length).toBeGreaterThanOrEqual(writes);
-  expect(sum('applied').filter((mark) => !applied.has(mark))).toEqual([]);
-  expect(sum('notApplied').filter((mark) => applied.has(mark))).toEqual([]);
-  const told = new Set([...sum('applied'), ...sum('unknown')]);
-  expect(marks.filter((mark) => !told.has(mark))).toEqual([]);
+  expect(sum('applied').filter((writeId) => !applied.has(writeId))).toEqual([]);
+  expect(sum('notApplied').filter((writeId) => applied.has(writeId))).toEqual([]);
+  const reported = new Set([...sum('applied'), ...sum('unknown')]);
+  expect(writeIds.filter((writeId) => !reported.has(writeId))).toEqual([]);
 
   let total = 0;
   for await (const { value } of list(store.collection(counterPrefix))) total += Number(value);

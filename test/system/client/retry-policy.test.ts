@@ -17,9 +17,9 @@ const write: CallState = {
   uncertain: false,
 };
 const read: CallState = { ...write, isWrite: false };
-const facts: RetryInput = { remainingMs: 10_000, credit: 10, random: 0.5, mayRenewToken: false };
+const input: RetryInput = { remainingMs: 10_000, credit: 10, random: 0.5, mayRenewToken: false };
 
-function answer(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): AttemptOutcome {
+function response(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): AttemptOutcome {
   return { type: 'answer', status, code, applied, retryAfterMs: 0 };
 }
 
@@ -28,20 +28,20 @@ function after(call: CallState, outcomes: AttemptOutcome[], known: Partial<Retry
   const state = outcomes.reduce(recordAttempt, call);
   const last = outcomes.at(-1);
   if (last === undefined) throw new Error('no outcome');
-  return decideRetry(state, last, { ...facts, ...known });
+  return decideRetry(state, last, { ...input, ...known });
 }
 
 const broken: AttemptOutcome = { type: 'broken' };
-const refused: AttemptOutcome = { type: 'refused' };
+const rejected: AttemptOutcome = { type: 'refused' };
 const silent: AttemptOutcome = { type: 'silent' };
-const overloaded = answer(429, 'overloaded');
-const noQuorum = answer(503, 'no-quorum');
-const absent = answer(404, 'key-not-found');
-const conflict = answer(412, 'precondition-failed');
+const overloaded = response(429, 'overloaded');
+const noQuorum = response(503, 'no-quorum');
+const absent = response(404, 'key-not-found');
+const conflict = response(412, 'precondition-failed');
 
 describe('after an attempt', () => {
   it.each([
-    ['success', answer(200, 'done')],
+    ['success', response(200, 'done')],
     ['that the key is absent', absent],
   ])('a response reporting %s is returned', (_, outcome) => {
     expect(after(read, [outcome])).toEqual({ type: 'return' });
@@ -49,9 +49,9 @@ describe('after an attempt', () => {
   });
 
   it.each([
-    ['a 404 that is not about a key', answer(404, 'unknown-path')],
-    ['an invalid request', answer(400, 'malformed-key')],
-    ['a full disk', answer(507, 'disk-full')],
+    ['a 404 that is not about a key', response(404, 'unknown-path')],
+    ['an invalid request', response(400, 'malformed-key')],
+    ['a full disk', response(507, 'disk-full')],
     ['a failed precondition', conflict],
   ])('%s is not retried', (_, outcome) => {
     expect(after(write, [outcome])).toEqual({ type: 'fail', applied: 'nothing' });
@@ -59,7 +59,7 @@ describe('after an attempt', () => {
 
   it('retries a transient error on another endpoint, but an overload on the same one', () => {
     expect(after(write, [noQuorum])).toMatchObject({ type: 'repeat', switchEndpoint: true, cost: 1 });
-    expect(after(write, [answer(504, 'outcome-unknown', 'unknown')])).toMatchObject({ type: 'repeat' });
+    expect(after(write, [response(504, 'outcome-unknown', 'unknown')])).toMatchObject({ type: 'repeat' });
     expect(after(write, [overloaded])).toMatchObject({ type: 'repeat', switchEndpoint: false, cost: 1 });
   });
 
@@ -80,9 +80,9 @@ describe('after an attempt', () => {
     expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     const late = { remainingMs: 200, random: 0 };
-    expect(after(write, [refused, refused], late)).toEqual({ type: 'fail', applied: 'nothing' });
-    expect(after(write, [refused], late)).toMatchObject({ type: 'repeat' });
-    expect(after(read, [refused, refused], late)).toMatchObject({ type: 'repeat' });
+    expect(after(write, [rejected, rejected], late)).toEqual({ type: 'fail', applied: 'nothing' });
+    expect(after(write, [rejected], late)).toMatchObject({ type: 'repeat' });
+    expect(after(read, [rejected, rejected], late)).toMatchObject({ type: 'repeat' });
   });
 
   it('retries a broken connection immediately and for free once, then with backoff and retry budget', () => {
@@ -96,13 +96,13 @@ describe('after an attempt', () => {
   });
 
   it('spends no retry budget on unsent requests, and backs off for up to a second', () => {
-    const many = Array.from({ length: 30 }, () => refused);
+    const many = Array.from({ length: 30 }, () => rejected);
     expect(after(write, many, { credit: 0, random: 1 })).toMatchObject({ pauseMs: 1_000, cost: 0 });
     expect(after(write, many, { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
   it('refreshes the token once after a 401', () => {
-    const denied = answer(401, 'unauthorized');
+    const denied = response(401, 'unauthorized');
     expect(after(write, [denied], { mayRenewToken: true })).toMatchObject({
       type: 'repeat',
       switchEndpoint: false,
@@ -115,12 +115,12 @@ describe('the reported outcome after an attempt without a response', () => {
   it.each([
     ['a precondition that may be met later', conflict],
     ['an absent key, which may exist when the first attempt arrives', absent],
-    ['a rejection', answer(413, 'value-too-large')],
+    ['a rejection', response(413, 'value-too-large')],
   ])('is unknown after %s', (_, outcome) => {
     expect(after(write, [broken, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
     expect(after(write, [silent, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
     expect(after(write, [broken, { type: 'unsendable' }])).toEqual({ type: 'fail', applied: 'unknown' });
-    expect(after(write, [refused, outcome])).not.toMatchObject({ applied: 'unknown' });
+    expect(after(write, [rejected, outcome])).not.toMatchObject({ applied: 'unknown' });
   });
 
   it('is "nothing" if the precondition requires a superseded version', () => {

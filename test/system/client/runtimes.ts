@@ -21,13 +21,13 @@ type Result = { passed: number; failures: string[] } | { missing: string };
 const runArguments: Record<string, string[]> = { deno: ['run', '--allow-net'], bun: ['run'], node: [] };
 const runMsMax = 300_000;
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
 /** Bundles the client and its cases into one module, so that runtimes need not resolve packages. */
-async function bundleInto(folder: string): Promise<string> {
-  const outfile = path.join(folder, 'cases.mjs');
+async function bundleInto(directory: string): Promise<string> {
+  const outfile = path.join(directory, 'cases.mjs');
   const entryPoints = [path.join(import.meta.dirname, 'all-cases.js')];
   await build({ entryPoints, outfile, bundle: true, format: 'esm', platform: 'neutral' });
   return outfile;
@@ -91,26 +91,26 @@ function pageServer(bundle: string, store: URL) {
 }
 
 const programs = process.argv.length > 2 ? process.argv.slice(2) : ['node', 'deno', 'bun', 'chromium'];
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-runtimes-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-runtimes-'));
 const cluster = await ProcessCluster.start(['--workers', '3']);
 const sum = { passed: 0, failed: 0, skipped: 0 };
 try {
-  const bundle = await bundleInto(folder);
+  const bundle = await bundleInto(directory);
   for (const program of programs) {
     const url = cluster.workerUrl(0);
     const result = program === 'chromium' ? await runChromium(bundle, url) : runProgram(program, bundle, url);
     if ('missing' in result) {
-      say(`Skipping the client tests on ${program}: ${result.missing}`);
+      print(`Skipping the client tests on ${program}: ${result.missing}`);
       sum.skipped += 1;
       continue;
     }
     sum.passed += result.passed;
     sum.failed += result.failures.length;
-    say([`${program}: ${result.passed} passed`, ...result.failures].join('\n  FAILED '));
+    print([`${program}: ${result.passed} passed`, ...result.failures].join('\n  FAILED '));
   }
 } finally {
   await cluster.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }
-say(`${sum.passed} passed, ${sum.failed} failed, ${sum.skipped} skipped`);
+print(`${sum.passed} passed, ${sum.failed} failed, ${sum.skipped} skipped`);
 process.exitCode = sum.failed === 0 && sum.passed > 0 ? 0 : 1;

@@ -27,9 +27,9 @@ function delayed(store: MemoryStore) {
   let give: () => void = () => undefined;
   const isDue = new Promise<void>((resolve) => (give = resolve));
   const fetch: Fetch = async (url, init) => {
-    const answer = await store.fetch(url, init);
+    const response = await store.fetch(url, init);
     await isDue;
-    return answer;
+    return response;
   };
   return { fetch, give };
 }

@@ -43,19 +43,19 @@ describe('a token', () => {
     let requests = 0;
     const slowly: Fetch = async (url, init) => {
       const turn = (requests += 1);
-      const answer = await fetch(url, init);
+      const response = await fetch(url, init);
       for (let wait = 0; wait < turn; wait += 1) await new Promise((resolve) => setTimeout(resolve, 2));
-      return answer;
+      return response;
     };
-    let asked = 0;
+    let calls = 0;
     const token = async () => {
-      asked += 1;
+      calls += 1;
       await new Promise((resolve) => setTimeout(resolve, 5));
-      return ['first', 'second'][asked - 1] ?? 'third';
+      return ['first', 'second'][calls - 1] ?? 'third';
     };
     const kv = connect('http://store', { fetch: slowly, token });
     await Promise.all(Array.from({ length: 20 }, (_, key) => kv.put(String(key), 'value')));
-    expect(asked).toBe(2);
+    expect(calls).toBe(2);
     expect(seen.length).toBe(40);
   });
 

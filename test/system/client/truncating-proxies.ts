@@ -4,7 +4,7 @@
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-export class CuttingWays {
+export class TruncatingProxies {
   urls: string[] = [];
   /** The number of responses truncated so far. */
   cuts = 0;
@@ -15,15 +15,15 @@ export class CuttingWays {
   private readonly servers: Server[] = [];
   private readonly sockets = new Set<Socket>();
 
-  static async to(workers: readonly string[]): Promise<CuttingWays> {
-    const ways = new CuttingWays();
-    for (const [way, url] of workers.entries()) {
-      const server = createServer((client) => ways.pass(client, way, Number(new URL(url).port)));
-      ways.servers.push(server);
+  static async to(workers: readonly string[]): Promise<TruncatingProxies> {
+    const proxies = new TruncatingProxies();
+    for (const [index, url] of workers.entries()) {
+      const server = createServer((client) => proxies.pass(client, index, Number(new URL(url).port)));
+      proxies.servers.push(server);
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      ways.urls.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+      proxies.urls.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
     }
-    return ways;
+    return proxies;
   }
 
   close(): void {
@@ -31,7 +31,7 @@ export class CuttingWays {
     for (const socket of this.sockets) socket.destroy();
   }
 
-  private pass(client: Socket, way: number, port: number): void {
+  private pass(client: Socket, index: number, port: number): void {
     const worker = connect(port, '127.0.0.1');
     let leftBytes = Infinity;
     for (const socket of [client, worker]) {
@@ -40,22 +40,22 @@ export class CuttingWays {
       socket.on('close', () => [client, worker].forEach((end) => end.destroy()));
     }
     client.on('data', (request) => {
-      leftBytes = request.includes('GET /v1/watch?') ? this.bytesOfNext(way) : Infinity;
+      leftBytes = request.includes('GET /v1/watch?') ? this.bytesOfNext(index) : Infinity;
       worker.write(request);
     });
-    worker.on('data', (answer) => {
-      const isCut = answer.length >= leftBytes;
-      client.write(answer.subarray(0, leftBytes), () => isCut && client.destroy());
-      leftBytes -= answer.length;
-      if (isCut) Object.assign(this, { state: 'cut', cuts: this.cuts + 1, cutAt: way });
+    worker.on('data', (response) => {
+      const isCut = response.length >= leftBytes;
+      client.write(response.subarray(0, leftBytes), () => isCut && client.destroy());
+      leftBytes -= response.length;
+      if (isCut) Object.assign(this, { state: 'cut', cuts: this.cuts + 1, cutAt: index });
     });
   }
 
   /**
    * Returns how many bytes of the next response to forward. After a truncated one, a client switches workers.
    */
-  private bytesOfNext(way: number): number {
-    if (this.state === 'toBeCut' || (this.state === 'cut' && way === this.cutAt)) this.isOver = true;
+  private bytesOfNext(index: number): number {
+    if (this.state === 'toBeCut' || (this.state === 'cut' && index === this.cutAt)) this.isOver = true;
     this.state = this.state === 'cut' || this.isOver ? 'whole' : 'toBeCut';
     return this.state === 'whole' ? Infinity : this.cuts;
   }

@@ -33,7 +33,7 @@ function twoWays(disturb: (url: URL, deliver: () => ReturnType<Fetch>) => Return
   };
 }
 
-function refusal(status: number, code: string): Awaited<ReturnType<Fetch>> {
+function rejection(status: number, code: string): Awaited<ReturnType<Fetch>> {
   const body = new TextEncoder().encode(JSON.stringify({ code, detail: '', applied: 'nothing' }));
   return { status, headers: { get: () => null }, arrayBuffer: () => Promise.resolve(body.buffer) };
 }
@@ -44,7 +44,7 @@ describe('a watch', () => {
   it.each([429, 502, 503])('resumes after 40 seconds of %i responses', async (status) => {
     jest.useFakeTimers();
     let isDown = true;
-    const { far } = twoWays(async (_url, deliver) => (isDown ? refusal(status, 'unavailable') : deliver()));
+    const { far } = twoWays(async (_url, deliver) => (isDown ? rejection(status, 'unavailable') : deliver()));
     const received: unknown[] = [];
     void watch(far, { initial: true })
       .next()
@@ -60,7 +60,7 @@ describe('a watch', () => {
     let isDown = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = isDown ? undefined : await deliver();
-      return reply === undefined || isDown ? refusal(502, 'unavailable') : reply;
+      return reply === undefined || isDown ? rejection(502, 'unavailable') : reply;
     });
     const next = watch(far, { timeoutMs: 10_000 }).next();
     const outcome = next.then(({ value }) => value.type, String);
@@ -97,7 +97,7 @@ describe('a watch', () => {
 
   it('reports a failed start at the first iteration, without blocking writes', async () => {
     const { far } = twoWays(async (url, deliver) =>
-      url.pathname === '/v1/watch' ? refusal(403, 'forbidden') : deliver(),
+      url.pathname === '/v1/watch' ? rejection(403, 'forbidden') : deliver(),
     );
     const changes = watch(far);
     await far.put('a', '1');
@@ -113,7 +113,7 @@ describe('a watch', () => {
       if (cursor === null || (polls += 1) > 1) return deliver();
       await kv.put('b', 'later');
       const body = new TextEncoder().encode(JSON.stringify({ changes: [], cursor }));
-      return { ...refusal(200, ''), arrayBuffer: () => Promise.resolve(body.buffer) };
+      return { ...rejection(200, ''), arrayBuffer: () => Promise.resolve(body.buffer) };
     });
     const changes = watch(far, { initial: true });
     const events = [await changes.next(), await changes.next(), await changes.next()];
@@ -129,20 +129,20 @@ describe('a watch', () => {
       return reply;
     });
     await increment(kv, 'number');
-    const told: string[] = [];
+    const events: string[] = [];
     const watching = (async () => {
       for await (const change of watch(far, { initial: true })) {
-        if (change.type === 'put') told.push(change.value);
-        if (told.at(-1) === String(writes)) return;
+        if (change.type === 'put') events.push(change.value);
+        if (events.at(-1) === String(writes)) return;
       }
     })();
-    while (told.length === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    while (events.length === 0) await new Promise((resolve) => setTimeout(resolve, 1));
     for (let turn = 1; turn < writes; turn += 1) {
       await increment(kv, 'number');
       if (turn % 10 === 0) await new Promise((resolve) => setTimeout(resolve, 1));
     }
     await watching;
-    expect(told).toEqual(Array.from({ length: writes }, (_, index) => String(index + 1)));
+    expect(events).toEqual(Array.from({ length: writes }, (_, index) => String(index + 1)));
   });
 
   it('resets and relists after history compaction if `initial` is set, and otherwise throws', async () => {
@@ -150,22 +150,22 @@ describe('a watch', () => {
     const { kv, far } = twoWays(async (url, deliver) => {
       if (!isGone || !url.searchParams.has('since')) return deliver();
       isGone = false;
-      return refusal(410, 'history-compacted');
+      return rejection(410, 'history-compacted');
     });
     await kv.put('old', '1');
-    const told: string[] = [];
+    const events: string[] = [];
     const textOf = (change: Change<string>) =>
       'key' in change ? `${change.type} ${change.key}` : change.type;
     for await (const change of watch(far, { initial: true })) {
-      told.push(textOf(change));
-      if (told.length === 2) {
+      events.push(textOf(change));
+      if (events.length === 2) {
         isGone = true;
         await kv.delete('old');
         await kv.put('new', '2');
       }
-      if (told.length === 5) break;
+      if (events.length === 5) break;
     }
-    expect(told).toEqual(['put old', 'synced', 'reset', 'put new', 'synced']);
+    expect(events).toEqual(['put old', 'synced', 'reset', 'put new', 'synced']);
     isGone = true;
     const error: unknown = await watch(far)
       .next()
@@ -180,7 +180,7 @@ describe('a mirror', () => {
     let isRefused = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = await deliver();
-      return isRefused ? refusal(403, 'origin-not-allowed') : reply;
+      return isRefused ? rejection(403, 'origin-not-allowed') : reply;
     });
     const until = async (isSo: () => boolean) => {
       while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 5));
@@ -277,7 +277,7 @@ describe('a lock', () => {
     const { kv, far } = twoWays((_url, deliver) =>
       isCut ? Promise.reject(new Error('the connection broke')) : deliver(),
     );
-    const holding = withLock(
+    const locked = withLock(
       far,
       'lock',
       async ({ signal }) => {
@@ -287,6 +287,6 @@ describe('a lock', () => {
       },
       { ttl: 4 },
     );
-    await expect(holding).rejects.toMatchObject({ name: 'LockLostError' });
+    await expect(locked).rejects.toMatchObject({ name: 'LockLostError' });
   });
 });

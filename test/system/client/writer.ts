@@ -27,7 +27,7 @@ class Writer {
     ...{ applied: [], notApplied: [], unknown: [] },
     ...{ counted: [], perhapsCounted: 0, errors: {} },
   };
-  private marks = 0;
+  private writeCount = 0;
 
   constructor(
     private readonly logs: Collection<string[]>,
@@ -38,9 +38,9 @@ class Writer {
 
   async run(): Promise<void> {
     while (this.report.applied.length + this.report.counted.length < this.count) {
-      const mark = `${this.name}-${(this.marks += 1)}`;
-      if (this.marks % 3 === 0) await this.add();
-      else await this.append(mark);
+      const writeId = `${this.name}-${(this.writeCount += 1)}`;
+      if (this.writeCount % 3 === 0) await this.add();
+      else await this.append(writeId);
     }
   }
 
@@ -53,12 +53,12 @@ class Writer {
     }
   }
 
-  private async append(mark: string): Promise<void> {
+  private async append(writeId: string): Promise<void> {
     try {
-      await (this.marks % 2 === 0 ? this.update(mark) : this.put(mark));
-      this.report.applied.push(mark);
+      await (this.writeCount % 2 === 0 ? this.update(writeId) : this.put(writeId));
+      this.report.applied.push(writeId);
     } catch (error) {
-      this.report[this.noted(error).applied === 'nothing' ? 'notApplied' : 'unknown'].push(mark);
+      this.report[this.noted(error).applied === 'nothing' ? 'notApplied' : 'unknown'].push(writeId);
     }
   }
 
@@ -68,15 +68,15 @@ class Writer {
     return error;
   }
 
-  private async update(mark: string): Promise<void> {
-    await this.logs.update(this.anyKey(), (log = []) => [...log, mark]);
+  private async update(writeId: string): Promise<void> {
+    await this.logs.update(this.anyKey(), (log = []) => [...log, writeId]);
   }
 
-  private async put(mark: string): Promise<void> {
+  private async put(writeId: string): Promise<void> {
     const key = this.anyKey();
     const found = await this.logs.get(key);
     const condition = found === undefined ? { ifAbsent: true } : { ifMatch: found.version };
-    await this.logs.put(key, [...(found?.value ?? []), mark], condition);
+    await this.logs.put(key, [...(found?.value ?? []), writeId], condition);
   }
 
   private anyKey(): string {

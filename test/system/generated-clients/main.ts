@@ -76,7 +76,7 @@ const languages: Record<string, Language> = {
 };
 
 const run = promisify(execFile);
-const tell = (line: string) => process.stdout.write(`${line}\n`);
+const print = (line: string) => process.stdout.write(`${line}\n`);
 
 async function has(program: string): Promise<boolean> {
   return run('which', [program]).then(
@@ -85,10 +85,10 @@ async function has(program: string): Promise<boolean> {
   );
 }
 
-async function tryLanguage(language: Language, folder: string, jar: string, url: string): Promise<void> {
+async function tryLanguage(language: Language, directory: string, jar: string, url: string): Promise<void> {
   const { generator, options, program, place, commands } = language;
-  const home = path.join(folder, generator);
-  const contract = path.join(folder, 'openapi-3.0.json');
+  const home = path.join(directory, generator);
+  const contract = path.join(directory, 'openapi-3.0.json');
   const extra = options === undefined ? [] : ['--additional-properties', options];
   await run('java', ['-jar', jar, 'generate', '-i', contract, '-g', generator, '-o', home, ...extra], quiet);
   // The generated tests are empty, and do not compile in some languages.
@@ -105,37 +105,37 @@ async function tryLanguage(language: Language, folder: string, jar: string, url:
 
 const quiet = { maxBuffer: 64 * 1024 * 1024 };
 
-async function main(wanted: string[]): Promise<void> {
+async function main(desired: string[]): Promise<void> {
   if (!(await has('java')) || !(await has('mvn'))) {
-    tell('skipped: openapi-generator needs java, and mvn to fetch it');
+    print('skipped: openapi-generator needs java, and mvn to fetch it');
     return;
   }
-  const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-clients-'));
+  const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-clients-'));
   const api = await new RunningApi().start();
   try {
-    const copy = ['dependency:copy', `-Dartifact=${generatorArtifact}`, `-DoutputDirectory=${folder}`];
+    const copy = ['dependency:copy', `-Dartifact=${generatorArtifact}`, `-DoutputDirectory=${directory}`];
     await run('mvn', ['--quiet', '--batch-mode', ...copy], quiet);
-    const jar = path.join(folder, `${generatorArtifact.split(':').slice(1).join('-')}.jar`);
-    await writeFile(path.join(folder, 'openapi-3.0.json'), JSON.stringify(openApi30Document));
+    const jar = path.join(directory, `${generatorArtifact.split(':').slice(1).join('-')}.jar`);
+    await writeFile(path.join(directory, 'openapi-3.0.json'), JSON.stringify(openApi30Document));
     for (const [name, language] of Object.entries(languages)) {
-      if (wanted.length > 0 && !wanted.includes(name)) continue;
+      if (desired.length > 0 && !desired.includes(name)) continue;
       const needed = language.commands[0]?.[0] ?? '';
       if (!(await has(needed))) {
-        tell(`${name}: skipped, there is no ${needed} on this machine`);
+        print(`${name}: skipped, there is no ${needed} on this machine`);
         continue;
       }
       try {
-        await tryLanguage(language, folder, jar, api.url(''));
-        tell(`${name}: stores and reads back`);
+        await tryLanguage(language, directory, jar, api.url(''));
+        print(`${name}: stores and reads back`);
       } catch (error) {
         process.exitCode = 1;
         const { message, stdout = '' } = error as Error & { stdout?: string };
-        tell(`${name}: FAILED\n${message}\n${stdout}`);
+        print(`${name}: FAILED\n${message}\n${stdout}`);
       }
     }
   } finally {
     await api.stop();
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

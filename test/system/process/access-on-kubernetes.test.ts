@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { TokenMaker } from '../../support/token-issuer.js';
+import { FakeTokenIssuer } from '../../support/token-issuer.js';
 import { eventually } from './cluster.js';
 import { ClusterWithApi } from './cluster-with-api.js';
 
@@ -16,11 +16,11 @@ let cluster: ClusterWithApi;
 let pod: string;
 
 beforeAll(async () => {
-  const maker = await TokenMaker.create();
+  const tokenIssuer = await FakeTokenIssuer.create();
   cluster = await ClusterWithApi.start(workers.length, { clients: { auth: 'enforce', tls: 'none' } });
-  cluster.api.documents.set('/.well-known/openid-configuration', { issuer: maker.issuer });
-  cluster.api.documents.set('/openid/v1/jwks', { keys: [maker.publicKey] });
-  pod = await maker.token('shop/cart', { exp: Math.floor(Date.now() / 1_000) + 3_600 });
+  cluster.api.documents.set('/.well-known/openid-configuration', { issuer: tokenIssuer.issuer });
+  cluster.api.documents.set('/openid/v1/jwks', { keys: [tokenIssuer.publicKey] });
+  pod = await tokenIssuer.token('shop/cart', { exp: Math.floor(Date.now() / 1_000) + 3_600 });
 });
 afterAll(() => cluster.stop());
 
@@ -31,7 +31,7 @@ function allow(): void {
 }
 
 const statuses = (target: string, token: string | null, init: RequestInit = {}) =>
-  Promise.all(workers.map(async (worker) => (await cluster.ask(worker, target, token, init)).status));
+  Promise.all(workers.map(async (worker) => (await cluster.request(worker, target, token, init)).status));
 
 async function everywhere(status: number, target = '/v1/kv/shop%2F1'): Promise<void> {
   await eventually(`${status} from all workers`, async () => {
@@ -42,8 +42,8 @@ async function everywhere(status: number, target = '/v1/kv/shop%2F1'): Promise<v
 it('rejects all requests until the access policy is loaded', async () => {
   await cluster.startOperator();
   expect(await statuses('/readyz', null)).toEqual([503, 503, 503]);
-  const refused = await cluster.ask(1, '/v1/kv/a', pod);
-  expect(await refused.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
+  const rejected = await cluster.request(1, '/v1/kv/a', pod);
+  expect(await rejected.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
 });
 
 it('grants a pod the permissions of a KvorumAccess on every worker until it is deleted', async () => {
@@ -55,7 +55,7 @@ it('grants a pod the permissions of a KvorumAccess on every worker until it is d
   await eventually('all workers to let it in', async () => {
     return (await statuses('/v1/kv/shop%2F1', pod, put)).every((status) => status < 300) || undefined;
   });
-  const watching = await cluster.ask(2, '/v1/watch?prefix=shop/', pod);
+  const watching = await cluster.request(2, '/v1/watch?prefix=shop/', pod);
   expect(watching.status).toBe(200);
   cluster.remove('kvorumaccesses', 'shop');
   expect(await watching.text()).toContain('event: synced');
@@ -63,15 +63,15 @@ it('grants a pod the permissions of a KvorumAccess on every worker until it is d
 });
 
 it('restores keys with a KvorumRestore regardless of the access policy', async () => {
-  const folder = cluster.processes.of('backups');
-  const valueOf = async (key: string) => (await cluster.ask(1, `/v1/kv/shop%2F${key}`, pod)).text();
+  const directory = cluster.processes.of('backups');
+  const valueOf = async (key: string) => (await cluster.request(1, `/v1/kv/shop%2F${key}`, pod)).text();
   allow();
   await everywhere(200);
-  await cluster.backUp(folder);
+  await cluster.backUp(directory);
   for (const key of ['1', '2'])
-    await cluster.ask(2, `/v1/kv/shop%2F${key}`, pod, { method: 'PUT', body: 'wrong' });
+    await cluster.request(2, `/v1/kv/shop%2F${key}`, pod, { method: 'PUT', body: 'wrong' });
   cluster.remove('kvorumaccesses', 'shop');
-  cluster.startRestores(folder);
+  cluster.startRestores(directory);
   const spec = { cluster: 'kv', prefix: 'shop/', onConflict: 'overwrite' };
   cluster.create('kvorumrestores', 'KvorumRestore', 'mistake', spec);
   const restored = await eventually('the keys', () => {
@@ -100,10 +100,10 @@ it("keeps enforcing the policy without the API server and operator, even if a wo
     writeFileSync(file, damage);
     cluster.startWorker(3);
     await eventually('the worker to know it again', async () => {
-      const { status } = await cluster.ask(3, '/v1/kv/shop%2F1?consistency=eventual', pod);
+      const { status } = await cluster.request(3, '/v1/kv/shop%2F1?consistency=eventual', pod);
       return status === 200 || undefined;
     });
-    expect((await cluster.ask(3, '/v1/kv/blog%2F1', pod)).status).toBe(403);
+    expect((await cluster.request(3, '/v1/kv/blog%2F1', pod)).status).toBe(403);
   }
   expect(existsSync(file)).toBe(true);
 });

@@ -11,8 +11,8 @@ import { hashToken, generateToken } from '../../../platform/access/static-token.
 import { eventually, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(600_000);
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
-const file = path.join(folder, 'access.yaml');
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
+const file = path.join(directory, 'access.yaml');
 const dist = path.resolve(import.meta.dirname, '../../..');
 const [admin, shop] = [generateToken(), generateToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
@@ -34,33 +34,33 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await cluster.stop();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
-const ask = (worker: number, target: string, token: string | null, init: RequestInit = {}) =>
+const request = (worker: number, target: string, token: string | null, init: RequestInit = {}) =>
   fetch(cluster.workerUrl(worker) + target, { ...init, headers: token === null ? {} : bearer(token) });
 
 /** Returns a condition that is met once every worker responds to a read with this status. */
-const allAnswer = (token: string, wanted: number) => async () => {
-  const answers = await Promise.all([0, 1, 2].map((worker) => ask(worker, '/v1/kv/shop%2F1', token)));
-  return answers.every(({ status }) => status === wanted) || undefined;
+const allAnswer = (token: string, desired: number) => async () => {
+  const responses = await Promise.all([0, 1, 2].map((worker) => request(worker, '/v1/kv/shop%2F1', token)));
+  return responses.every(({ status }) => status === desired) || undefined;
 };
 
-function command(token: string, ...words: string[]) {
+function command(token: string, ...args: string[]) {
   const env = { ...process.env, KVORUM_TOKEN: token, KVORUM_URL: cluster.workerUrl(0) };
-  return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...words], { env, encoding: 'utf8' });
+  return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...args], { env, encoding: 'utf8' });
 }
 
 it('authenticates a token on every worker and limits it to its keys', async () => {
   const put = { method: 'PUT', body: 'x' };
-  expect((await ask(0, '/v1/kv/shop%2F1', null, put)).status).toBe(401);
-  expect((await ask(0, '/v1/kv/shopping', shop, put)).status).toBe(403);
-  expect((await ask(0, '/v1/kv/shop%2F1', shop, put)).status).toBe(201);
-  for (const worker of [0, 1, 2]) expect((await ask(worker, '/v1/kv/shop%2F1', shop)).status).toBe(200);
+  expect((await request(0, '/v1/kv/shop%2F1', null, put)).status).toBe(401);
+  expect((await request(0, '/v1/kv/shopping', shop, put)).status).toBe(403);
+  expect((await request(0, '/v1/kv/shop%2F1', shop, put)).status).toBe(201);
+  for (const worker of [0, 1, 2]) expect((await request(worker, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   // Requests between workers, and from the controller to workers, use internal credentials.
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
-      const reply = await ask(worker, '/v1/explain/shop%2F1', shop);
+      const reply = await request(worker, '/v1/explain/shop%2F1', shop);
       const { reportedBy, primary } = (await reply.json()) as Record<string, unknown>;
       return reportedBy === primary || undefined;
     });
@@ -80,10 +80,10 @@ it('authenticates the CLI, which can also generate tokens', () => {
 
 it('starts a backup only for a token that may read all keys', async () => {
   const backup = (token: string) =>
-    command(token, 'backup', '--to', path.join(folder, 'backup'), '--controller', cluster.controller);
+    command(token, 'backup', '--to', path.join(directory, 'backup'), '--controller', cluster.controller);
   expect([backup('').status, backup(shop).status]).toEqual([4, 4]);
   expect(await (await fetch(`${cluster.controller}/v1/backups`)).json()).toMatchObject({ recent: [] });
-  expect((await ask(0, '/v1/kv/canary-key', admin, { method: 'PUT', body: 'canary' })).status).toBe(201);
+  expect((await request(0, '/v1/kv/canary-key', admin, { method: 'PUT', body: 'canary' })).status).toBe(201);
   expect(backup(admin)).toMatchObject({ status: 0 });
   const views = ['/v1/status', '/v1/restart-safety', '/v1/ring', '/v1/backups', '/metrics'];
   for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
@@ -100,14 +100,14 @@ it('does not send a token in plaintext to the remote controller of a cluster wit
 });
 
 it('keeps the previous policy when the file is invalid, and closes a watch on revocation', async () => {
-  const watching = await ask(1, '/v1/watch?prefix=shop/', shop);
+  const watching = await request(1, '/v1/watch?prefix=shop/', shop);
   expect(watching.status).toBe(200);
   writeFileSync(file, `${grant('admin', admin, '*')}---\nkind: [`);
   await eventually('a word of the damage', () => {
-    const log = readFileSync(path.join(cluster.folder, 'logs/worker-1.log'), 'utf8');
+    const log = readFileSync(path.join(cluster.directory, 'logs/worker-1.log'), 'utf8');
     return Promise.resolve(log.includes('access policy rejected') || undefined);
   });
-  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
+  expect((await request(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   writeFileSync(file, grant('admin', admin, '*'));
   expect(await watching.text()).toContain('event: synced');
   await eventually('the right to be gone everywhere', allAnswer(shop, 401));
@@ -118,8 +118,8 @@ it('reports a rejected policy in the status and the metrics until it is correcte
     const { rejectedConfiguration = [] } = await cluster.status();
     return rejectedConfiguration.map(({ kind }) => kind).join() === kinds.join() || undefined;
   };
-  const ownView = async () => (await ask(0, '/v1/status', admin)).json();
-  const metrics = async () => (await ask(0, '/metrics', null)).text();
+  const ownView = async () => (await request(0, '/v1/status', admin)).json();
+  const metrics = async () => (await request(0, '/metrics', null)).text();
   writeFileSync(file, whole);
   await eventually('the original policy', allAnswer(shop, 200));
   await eventually('earlier reports to clear', () => reported([]));
@@ -148,7 +148,7 @@ it('reports a rejected policy in the status and the metrics until it is correcte
 it('rejects all tokens while the file is deleted', async () => {
   rmSync(file);
   await eventually('the revocation', allAnswer(admin, 401));
-  expect((await ask(0, '/v1/kv/shop%2F1', shop)).status).toBe(401);
+  expect((await request(0, '/v1/kv/shop%2F1', shop)).status).toBe(401);
   writeFileSync(file, whole);
   await eventually('the token to work again', allAnswer(admin, 200));
 });
@@ -162,24 +162,24 @@ it('rejects all requests on a worker that starts with an invalid policy file', a
     return status === 200 || undefined;
   });
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(503);
-  const refused = await ask(0, '/v1/kv/shop%2F1', admin);
-  expect(await refused.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
-  expect((await ask(1, '/v1/kv/shop%2F1', admin)).status).toBe(200);
+  const rejected = await request(0, '/v1/kv/shop%2F1', admin);
+  expect(await rejected.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
+  expect((await request(1, '/v1/kv/shop%2F1', admin)).status).toBe(200);
   writeFileSync(file, whole);
   await eventually('the worker to let people in', async () => {
-    return (await ask(0, '/v1/kv/shop%2F1', admin)).status === 200 || undefined;
+    return (await request(0, '/v1/kv/shop%2F1', admin)).status === 200 || undefined;
   });
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(200);
 });
 
 it('refuses to launch with an invalid or missing policy file', () => {
-  const damaged = path.join(folder, 'damaged.yaml');
+  const damaged = path.join(directory, 'damaged.yaml');
   writeFileSync(damaged, whole.replace('rules:', 'rights:'));
   for (const [given, reason] of [
     [damaged, 'Unrecognized key: "rights"'],
-    [path.join(folder, 'none.yaml'), 'cannot be read'],
+    [path.join(directory, 'none.yaml'), 'cannot be read'],
   ] as const) {
-    const options = ['--access-policy-file', given, '--data-dir', path.join(folder, 'data')];
+    const options = ['--access-policy-file', given, '--data-dir', path.join(directory, 'data')];
     const ended = spawnSync(process.execPath, [path.join(dist, 'cli/local/main.js'), ...options], {
       encoding: 'utf8',
     });

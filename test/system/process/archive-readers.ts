@@ -6,18 +6,18 @@ import { openTarget } from '../../../backup/targets/open-target.js';
 import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
 import { KeySource } from '../../../backup/read/key-source.js';
-import { newFolder } from '../../integration/storage/temp-directory.js';
+import { createTempDirectory } from '../../integration/storage/temp-directory.js';
 import * as recorded from './recorded-archive.js';
 
 /** The scratch directory. The importing test removes it. */
-export const work = newFolder('memory');
+export const work = createTempDirectory('memory');
 
-export const restore = (folder: string, wanted: Partial<RecoveryTarget> = {}) =>
-  recorded.restoredData(folder, wanted, work);
+export const restore = (directory: string, desired: Partial<RecoveryTarget> = {}) =>
+  recorded.restoredData(directory, desired, work);
 export const messageOf = (error: unknown) => (error as Error).message;
 
-export async function verify(folder: string, options: Partial<VerifyOptions> = {}, hasKey = true) {
-  const target = hasKey ? await openTarget({ folder }) : new DirectoryTarget(folder);
+export async function verify(directory: string, options: Partial<VerifyOptions> = {}, hasKey = true) {
+  const target = hasKey ? await openTarget({ folder: directory }) : new DirectoryTarget(directory);
   return verifyTarget(target, { store: '', backup: '', all: false, workDirectory: work, ...options });
 }
 
@@ -41,8 +41,8 @@ export async function restorePrefix(target: string, atMs: number | null): Promis
   return data;
 }
 
-export async function historyOf(folder: string): Promise<string[]> {
-  const catalog = await BackupCatalog.open(await openTarget({ folder }));
+export async function historyOf(directory: string): Promise<string[]> {
+  const catalog = await BackupCatalog.open(await openTarget({ folder: directory }));
   const values: string[] = [];
   for await (const { value } of readArchivedVersions(catalog, { store: '' }, Buffer.from('data/page'), work))
     values.push(Buffer.from(value).toString());

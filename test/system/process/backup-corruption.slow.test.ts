@@ -26,7 +26,7 @@ import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work 
 import { eventually } from './cluster.js';
 import * as recorded from './recorded-archive.js';
 import type { FileKind, RecordedArchive } from './recorded-archive.js';
-import { pair } from '../../support/age-key-pair.js';
+import { testKeyPair } from '../../support/age-key-pair.js';
 
 jest.setTimeout(300_000);
 
@@ -40,9 +40,9 @@ beforeAll(async () => {
   archives.encrypted = await recorded.recordArchive(
     path.join(work, 'encrypted'),
     '--backup-recipients',
-    pair.recipient,
+    testKeyPair.recipient,
   );
-  process.env[decryptionKeyVariable] = pair.identity;
+  process.env[decryptionKeyVariable] = testKeyPair.identity;
 });
 afterAll(() => {
   Reflect.deleteProperty(process.env, decryptionKeyVariable);
@@ -55,8 +55,8 @@ async function foreignFile(archive: RecordedArchive, kind: FileKind): Promise<Ui
   const { name } = other.files[kind];
   const content = fs.readFileSync(path.join(other.folder, name));
   if (name.endsWith('.json')) return content;
-  if (name.endsWith('.gz')) return encryptTo([pair.recipient], content);
-  return buffer(decryptStream([pair.identity], Readable.from([content])));
+  if (name.endsWith('.gz')) return encryptTo([testKeyPair.recipient], content);
+  return buffer(decryptStream([testKeyPair.identity], Readable.from([content])));
 }
 
 function flipped(content: Buffer, at: number): Buffer {
@@ -69,7 +69,7 @@ type Damage = (
   archive: RecordedArchive,
   kind: FileKind,
 ) => Promise<Uint8Array> | Buffer | null;
-const damages = {
+const corruptions = {
   missing: () => null,
   truncated: (content) => content.subarray(0, content.length >> 1),
   // In an encrypted file this changes the wrapped key, which looks like a wrong private key.
@@ -78,14 +78,14 @@ const damages = {
   "replaced by another cluster's": (_content, archive, kind) => foreignFile(archive, kind),
 } satisfies Record<string, Damage>;
 
-async function damagedCopy(archive: RecordedArchive, kind: FileKind, damage: Damage): Promise<string> {
-  const folder = recorded.copyOf(archive.folder, work);
-  const file = path.join(folder, archive.files[kind].name);
+async function corruptedCopy(archive: RecordedArchive, kind: FileKind, damage: Damage): Promise<string> {
+  const directory = recorded.copyOf(archive.folder, work);
+  const file = path.join(directory, archive.files[kind].name);
   const content = await damage(fs.readFileSync(file), archive, kind);
   if (content !== null && fs.readFileSync(file).equals(content)) throw new Error(`${file} was not modified`);
   if (content === null) fs.rmSync(file);
   else fs.writeFileSync(file, content);
-  return folder;
+  return directory;
 }
 
 describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
@@ -105,31 +105,32 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
         });
   });
 
-  const applicable = Object.entries<Damage>(damages).filter(
-    ([damageName]) => name === 'encrypted' || !damageName.endsWith('header'),
+  const applicable = Object.entries<Damage>(corruptions).filter(
+    ([corruptionName]) => name === 'encrypted' || !corruptionName.endsWith('header'),
   );
 
-  describe.each(applicable)('%s', (damageName, damage) => {
+  describe.each(applicable)('%s', (corruptionName, damage) => {
     const needed = recorded.fileKinds.filter((kind) => !kind.startsWith('older') && kind !== 'pointer');
 
     it.each(needed)('%s: verify and restore fail and name the latest intact point', async (kind) => {
       const archive = archives[name];
-      const folder = await damagedCopy(archive, kind, damage);
-      const message = await restore(folder).then(JSON.stringify, messageOf);
+      const directory = await corruptedCopy(archive, kind, damage);
+      const message = await restore(directory).then(JSON.stringify, messageOf);
       const intact = suggestion(message);
       expect([message, intact.at]).toEqual([message, archive.files[kind].intactMs]);
-      for (const hasKey of keyChoices) expect((await verify(folder, {}, hasKey)).problems).toEqual([message]);
-      expect((await verify(folder, { all: true }, false)).problems).toContain(message);
-      expect((await verify(folder, intact, false)).problems).toEqual([]);
-      expect(suggestion(await restorePrefix(folder, Date.now()).then(JSON.stringify, messageOf))).toEqual(
+      for (const hasKey of keyChoices)
+        expect((await verify(directory, {}, hasKey)).problems).toEqual([message]);
+      expect((await verify(directory, { all: true }, false)).problems).toContain(message);
+      expect((await verify(directory, intact, false)).problems).toEqual([]);
+      expect(suggestion(await restorePrefix(directory, Date.now()).then(JSON.stringify, messageOf))).toEqual(
         intact,
       );
-      expect(await restore(folder, intact)).toEqual(await restore(archive.folder, { at: intact.at }));
+      expect(await restore(directory, intact)).toEqual(await restore(archive.folder, { at: intact.at }));
       if (kind.endsWith('mark'))
-        await expect(historyOf(folder)).rejects.toMatchObject({ name: 'CorruptBackupError' });
+        await expect(historyOf(directory)).rejects.toMatchObject({ name: 'CorruptBackupError' });
       else
         expect([history, 'CorruptBackupError']).toContainEqual(
-          await historyOf(folder).catch((error: unknown) => (error as Error).name),
+          await historyOf(directory).catch((error: unknown) => (error as Error).name),
         );
     });
 
@@ -137,13 +138,13 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
       '%s: the latest point is restored, and verify --all does not report what is lost',
       async (kind) => {
         const archive = archives[name];
-        const folder = await damagedCopy(archive, kind, damage);
-        expect(await restore(folder)).toEqual(latestData);
+        const directory = await corruptedCopy(archive, kind, damage);
+        expect(await restore(directory)).toEqual(latestData);
         // Without its manifest, an older backup is indistinguishable from one that was interrupted.
-        const isDetectable = kind !== 'older manifest' || damageName !== 'missing';
-        const { ranges: latest } = await verify(folder, { at: archive.latestMs }, false);
+        const isDetectable = kind !== 'older manifest' || corruptionName !== 'missing';
+        const { ranges: latest } = await verify(directory, { at: archive.latestMs }, false);
         for (const hasKey of keyChoices) {
-          const { problems, warnings, ranges } = await verify(folder, { all: true }, hasKey);
+          const { problems, warnings, ranges } = await verify(directory, { all: true }, hasKey);
           expect(isDetectable ? problems : warnings).not.toEqual([]);
           expect(ranges).toEqual(latest);
         }
@@ -151,9 +152,9 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
     );
 
     it('pointer: the latest point can be restored', async () => {
-      const folder = await damagedCopy(archives[name], 'pointer', damage);
-      const outcome = await restore(folder).catch((error: unknown) =>
-        restore(folder, suggestion(messageOf(error))),
+      const directory = await corruptedCopy(archives[name], 'pointer', damage);
+      const outcome = await restore(directory).catch((error: unknown) =>
+        restore(directory, suggestion(messageOf(error))),
       );
       expect(outcome).toEqual(latestData);
     });
@@ -163,11 +164,11 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
 describe('selection', () => {
   it('does not fall back to an earlier restore point if the one for the requested time is missing', async () => {
     const { files } = archives.plaintext;
-    const folder = await damagedCopy(archives.plaintext, 'mark', damages.missing);
+    const directory = await corruptedCopy(archives.plaintext, 'mark', corruptions.missing);
     const at = files.mark.intactMs + 1;
-    await expect(restore(folder, { at })).rejects.toThrow('is missing');
-    await expect(restorePrefix(folder, at)).rejects.toThrow('is missing');
-    expect((await verify(folder, { at })).problems).toEqual([expect.stringContaining('is missing')]);
+    await expect(restore(directory, { at })).rejects.toThrow('is missing');
+    await expect(restorePrefix(directory, at)).rejects.toThrow('is missing');
+    expect((await verify(directory, { at })).problems).toEqual([expect.stringContaining('is missing')]);
   });
 
   it('detects the deletion of the entire log, or of the entire newest backup', async () => {
@@ -237,9 +238,9 @@ describe('selection', () => {
 
   it('verifies a shared target per cluster', async () => {
     const { plaintext, encrypted } = archives;
-    const folder = await damagedCopy(plaintext, 'tail', damages.missing);
-    fs.cpSync(encrypted.folder, folder, { recursive: true });
-    const problems = async (options: Partial<VerifyOptions>) => (await verify(folder, options)).problems;
+    const directory = await corruptedCopy(plaintext, 'tail', corruptions.missing);
+    fs.cpSync(encrypted.folder, directory, { recursive: true });
+    const problems = async (options: Partial<VerifyOptions>) => (await verify(directory, options)).problems;
     expect(await problems({})).toEqual([expect.stringContaining('2 clusters')]);
     expect(await problems({ store: encrypted.clusterId, all: true })).toEqual([]);
     for (const options of [{ store: plaintext.clusterId }, { all: true }])
@@ -248,11 +249,11 @@ describe('selection', () => {
 
   it('copies a recovery point with its log, as the test restore does for a volume', async () => {
     const { folder, files } = archives.encrypted;
-    for (const wanted of [{}, { at: files.mark.intactMs }]) {
+    for (const desired of [{}, { at: files.mark.intactMs }]) {
       const copy = fs.mkdtempSync(path.join(work, 'point-'));
       const catalog = await BackupCatalog.open(new DirectoryTarget(folder));
-      await copyRecoveryPoint(catalog, { store: '', backup: '', ...wanted }, new DirectoryTarget(copy));
-      expect(await restore(copy)).toEqual(await restore(folder, wanted));
+      await copyRecoveryPoint(catalog, { store: '', backup: '', ...desired }, new DirectoryTarget(copy));
+      expect(await restore(copy)).toEqual(await restore(folder, desired));
     }
   });
 });
@@ -266,14 +267,18 @@ describe('a restoring worker', () => {
     });
 
   it('does not retry after corruption, and accepts the suggested point', async () => {
-    const folder = await damagedCopy(archives.plaintext, 'log segment', damages['bit flip in the body']);
+    const directory = await corruptedCopy(
+      archives.plaintext,
+      'log segment',
+      corruptions['bit flip in the body'],
+    );
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
     const load = async (request: Partial<RecoveryTarget>) => {
-      const wanted = formatRestoreSpec({ target: { folder }, store: '', backup: '', ...request });
+      const desired = formatRestoreSpec({ target: { folder: directory }, store: '', backup: '', ...request });
       const found = await eventually('a point', () =>
-        Promise.resolve(restorer.advance(wanted, null).found ?? undefined),
+        Promise.resolve(restorer.advance(desired, null).found ?? undefined),
       );
-      const take = () => restorer.advance(wanted, { folder: found.folder, epoch: 9, partitions: [0, 1] });
+      const take = () => restorer.advance(desired, { folder: found.folder, epoch: 9, partitions: [0, 1] });
       const isOver = () => take().failed !== '' || take().made?.storeId !== '';
       await eventually('the end of the load', () => Promise.resolve(isOver() || undefined));
       return take;
@@ -287,17 +292,17 @@ describe('a restoring worker', () => {
   });
 
   it('retries while the target cannot be read', async () => {
-    const folder = path.join(work, 'not-mounted');
-    fs.writeFileSync(folder, '');
+    const directory = path.join(work, 'not-mounted');
+    fs.writeFileSync(directory, '');
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
     const take = () =>
-      restorer.advance(formatRestoreSpec({ target: { folder }, store: '', backup: '' }), null);
+      restorer.advance(formatRestoreSpec({ target: { folder: directory }, store: '', backup: '' }), null);
     const failed = await eventually('a failure', () =>
       Promise.resolve(take().failed === '' ? undefined : take().failed),
     );
     expect(isPermanentFailure(failed)).toBe(false);
-    fs.rmSync(folder);
-    fs.cpSync(archives.plaintext.folder, folder, { recursive: true });
+    fs.rmSync(directory);
+    fs.cpSync(archives.plaintext.folder, directory, { recursive: true });
     now += 3_600_000;
     await eventually('the backup', () => Promise.resolve(take().found ?? undefined));
     restorer.close();
@@ -305,41 +310,41 @@ describe('a restoring worker', () => {
 });
 
 describe('command line', () => {
-  function start(program: string, words: string[], environment: NodeJS.ProcessEnv = {}) {
+  function start(program: string, args: string[], environment: NodeJS.ProcessEnv = {}) {
     const file = path.resolve(import.meta.dirname, '../../..', program);
-    const child = spawn(process.execPath, [file, ...words], { env: { ...process.env, ...environment } });
+    const child = spawn(process.execPath, [file, ...args], { env: { ...process.env, ...environment } });
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += String(part)));
     return { child, ended: once(child, 'close').then(([code]: unknown[]) => ({ code, output })) };
   }
-  const kvorum = (...words: string[]) => start('cli/main.js', words).ended;
+  const kvorum = (...args: string[]) => start('cli/main.js', args).ended;
   const printing = (code: number, text: string) => ({
     code,
     output: expect.stringContaining(text) as unknown,
   });
 
   it('fails on a corrupt log archive, and restores the suggested point', async () => {
-    const folder = await damagedCopy(archives.encrypted, 'log segment', damages.truncated);
+    const directory = await corruptedCopy(archives.encrypted, 'log segment', corruptions.truncated);
     const dataDir = path.join(work, 'restored');
-    const failed = await start('cli/local/restore.js', ['--from', folder, '--data-dir', dataDir]).ended;
+    const failed = await start('cli/local/restore.js', ['--from', directory, '--data-dir', dataDir]).ended;
     const [options = 'no suggestion'] = /--backup \S+ --at \S+/.exec(failed.output) ?? [];
     expect([failed.code, fs.existsSync(dataDir)]).toEqual([1, false]);
-    expect(await kvorum('verify', folder)).toEqual(printing(1, options));
-    expect(await kvorum('verify', folder, '--restore')).toEqual(printing(1, options));
+    expect(await kvorum('verify', directory)).toEqual(printing(1, options));
+    expect(await kvorum('verify', directory, '--restore')).toEqual(printing(1, options));
     const at = new Date(archives.encrypted.files['log segment'].intactMs).toISOString();
-    expect(await kvorum('verify', folder, '--restore', ...options.split(' '))).toEqual(
+    expect(await kvorum('verify', directory, '--restore', ...options.split(' '))).toEqual(
       printing(0, `can be restored: the store at ${at}`),
     );
   });
 
   it('keeps decrypted files private, and removes them when it is interrupted', async () => {
-    const folder = recorded.copyOf(archives.encrypted.folder, work);
+    const directory = recorded.copyOf(archives.encrypted.folder, work);
     const temporary = fs.mkdtempSync(path.join(work, 'tmp-'));
     // Verification stalls at a file that it cannot finish reading.
-    const stalled = path.join(folder, archives.encrypted.files.tail.name);
+    const stalled = path.join(directory, archives.encrypted.files.tail.name);
     fs.rmSync(stalled);
     await once(spawn('mkfifo', [stalled]), 'close');
-    const { child, ended } = start('cli/main.js', ['verify', folder], { TMPDIR: temporary });
+    const { child, ended } = start('cli/main.js', ['verify', directory], { TMPDIR: temporary });
     const writer = await fs.promises.open(stalled, 'w');
     const names = recorded.filesIn(temporary);
     const exposed = names.filter(
@@ -358,8 +363,8 @@ describe('command line', () => {
   });
 
   it('uses the backups of the running cluster in a shared target', async () => {
-    const folder = recorded.copyOf(archives.plaintext.folder, work);
-    const cluster = await recorded.startArchiving(folder);
+    const directory = recorded.copyOf(archives.plaintext.folder, work);
+    const cluster = await recorded.startArchiving(directory);
     try {
       const endpoint = ['--endpoint', cluster.workerUrl(0)];
       await recorded.write(cluster, 'data/page', 'own');
@@ -367,11 +372,11 @@ describe('command line', () => {
       const at = ['--at', new Date().toISOString()];
       await recorded.write(cluster, 'data/page', null);
       expect(await kvorum('restore', 'data/', ...at, ...endpoint)).toEqual(printing(0, '1 key restored'));
-      expect(await kvorum('history', 'data/first', '--archive', folder, ...endpoint)).toMatchObject({
+      expect(await kvorum('history', 'data/first', '--archive', directory, ...endpoint)).toMatchObject({
         code: 1,
       });
       const other = ['--source-cluster', archives.plaintext.clusterId, ...endpoint];
-      expect(await kvorum('history', 'data/first', '--archive', folder, ...other)).toEqual(
+      expect(await kvorum('history', 'data/first', '--archive', directory, ...other)).toEqual(
         printing(0, '1 bytes'),
       );
     } finally {

@@ -27,12 +27,12 @@ describeWith('bash')('a backup with non-default limits', () => {
     cluster.request('POST', '/v1/kv/counter?increment=1', undefined, { 'Idempotency-Key': 'once' });
 
   async function restored(
-    folder: string,
+    directory: string,
     restoreOptions: string,
     startOptions: string,
   ): Promise<HostCluster> {
-    await host.run(`npm run restore -- --from /backups --data-dir ${folder} ${restoreOptions}`);
-    return host.start(`npm start -- --data-dir ${folder} ${startOptions}`);
+    await host.run(`npm run restore -- --from /backups --data-dir ${directory} ${restoreOptions}`);
+    return host.start(`npm start -- --data-dir ${directory} ${startOptions}`);
   }
 
   beforeAll(async () => {

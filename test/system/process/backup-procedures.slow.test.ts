@@ -19,7 +19,7 @@ import {
   type ExampleValues,
   type LocalProcedure,
 } from '../../support/backup-guide.js';
-import type { Need } from '../../support/optional-dependencies.js';
+import type { Dependency } from '../../support/optional-dependencies.js';
 import { describeWith, itWith } from '../../support/conditional-tests.js';
 import { S3Server } from '../../support/s3-server.js';
 import { eventually } from './cluster.js';
@@ -33,8 +33,8 @@ interface Profile extends HostProfile {
   longestKeyBytes: number;
 }
 
-const accessFolder = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
-const accessFile = path.join(accessFolder, 'access.yaml');
+const accessDirectory = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
+const accessFile = path.join(accessDirectory, 'access.yaml');
 const token = generateToken();
 const profiles: Profile[] = [
   {
@@ -141,7 +141,8 @@ async function queryNewBackup(lines: string[], on = host): Promise<string> {
 async function encryptingCluster() {
   const on = newHost();
   await paste(linesOf('keyPair'), { on });
-  const [recipient = ''] = /age1\w+/.exec(readFileSync(path.join(on.folder, 'backup-key.txt'), 'utf8')) ?? [];
+  const [recipient = ''] =
+    /age1\w+/.exec(readFileSync(path.join(on.directory, 'backup-key.txt'), 'utf8')) ?? [];
   const { cluster } = await paste(linesOf('encryptingStart'), { on, recipient });
   await on.archived();
   await seed(cluster);
@@ -268,7 +269,7 @@ const procedures: Record<LocalProcedure, () => Promise<void>> = {
   },
 };
 
-const needs: Partial<Record<LocalProcedure, Need[]>> = {
+const needs: Partial<Record<LocalProcedure, Dependency[]>> = {
   status: ['curl'],
   inspection: ['sqlite3'],
   'manual decryption': ['age', 'sqlite3'],
@@ -280,7 +281,7 @@ beforeAll(() => {
   const type = { apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumAccess' };
   writeFileSync(accessFile, JSON.stringify({ ...type, metadata: { name: 'admin' }, spec }));
 });
-afterAll(() => rmSync(accessFolder, { recursive: true }));
+afterAll(() => rmSync(accessDirectory, { recursive: true }));
 
 describe.each(profiles)('with $name', (chosen) => {
   describeWith('bash')('the backup and restore guides', () => {
@@ -295,7 +296,7 @@ describe.each(profiles)('with $name', (chosen) => {
     afterEach(async () => {
       for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
       await host.stopClusters(1);
-      rmSync(path.join(host.folder, 'restored'), { recursive: true, force: true });
+      rmSync(path.join(host.directory, 'restored'), { recursive: true, force: true });
     });
     afterAll(() => host.close());
 

@@ -17,30 +17,30 @@ import { listRestorePoints, readRestorePoint } from '../../../backup/read/restor
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
 import { ProcessCluster } from './cluster.js';
 import { fixturesOf, unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
-import { newFolder, removeFolder } from '../../integration/storage/temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { preflightRestore } from '../../../backup/verify/restore-preflight.js';
 
 const archive = fixturesOf('backup').find((name) => name.includes('3272f218')) ?? '';
-let folder: string;
+let directory: string;
 let recorded: FixtureRecord;
 let target: DirectoryTarget;
 let newest: StoredBackup;
 let marks: RestorePointFile[];
-let lastMark: RestorePointFile;
+let lastRestorePoint: RestorePointFile;
 
 beforeEach(async () => {
-  folder = newFolder();
-  recorded = unpackFixture(archive, folder);
-  target = new DirectoryTarget(folder);
+  directory = createTempDirectory();
+  recorded = unpackFixture(archive, directory);
+  target = new DirectoryTarget(directory);
   [newest] = (await listBackups(target)) as [StoredBackup];
   marks = await listRestorePoints(target, parentTimelineDirectory(newest.directory));
-  [lastMark] = marks.slice(-1) as [RestorePointFile];
+  [lastRestorePoint] = marks.slice(-1) as [RestorePointFile];
 });
-afterEach(() => removeFolder(folder));
+afterEach(() => removeTempDirectory(directory));
 
 const latest = { store: '', backup: '' };
 const verify = (options: Partial<VerifyOptions>) =>
-  verifyTarget(target, { ...latest, all: false, workDirectory: path.join(folder, 'work'), ...options });
+  verifyTarget(target, { ...latest, all: false, workDirectory: path.join(directory, 'work'), ...options });
 
 /** Turns the newest backup into one that was taken while partition 0 was unavailable. */
 async function makePartial(): Promise<void> {
@@ -58,7 +58,7 @@ it('restores a partial backup by name, with its missing partitions empty and wri
   await makePartial();
   const program = path.resolve(import.meta.dirname, '../../../cli/local/restore.js');
   const restore = async (dataDir: string) => {
-    const options = ['--from', folder, '--backup', newest.manifest.id, '--data-dir', dataDir];
+    const options = ['--from', directory, '--backup', newest.manifest.id, '--data-dir', dataDir];
     const child = spawn(process.execPath, [program, ...options, '--workers', '1']);
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (part) => (output += String(part)));
@@ -90,22 +90,25 @@ it('fails verification for a partial backup only if it is selected', async () =>
 });
 
 it('warns about a partial backup that is newer than the latest recovery point', async () => {
-  const id = formatBackupId(formatTimestamp(lastMark.wallMs + 300_000));
-  const times = { begunAtMs: lastMark.wallMs + 300_000, endedAtMs: lastMark.wallMs + 301_000 };
+  const id = formatBackupId(formatTimestamp(lastRestorePoint.wallMs + 300_000));
+  const times = {
+    begunAtMs: lastRestorePoint.wallMs + 300_000,
+    endedAtMs: lastRestorePoint.wallMs + 301_000,
+  };
   const empty = { mark: null, partitions: [], files: [] };
   const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
   await target.put(
     `${parentTimelineDirectory(newest.directory)}/backups/${id}/manifest.json`,
     encodeManifest(manifest),
   );
-  const warningsOf = async (wanted: object) => {
+  const warningsOf = async (desired: object) => {
     const warnings: string[] = [];
-    const request = formatRestoreSpec({ target: { folder }, ...latest, ...wanted });
+    const request = formatRestoreSpec({ target: { folder: directory }, ...latest, ...desired });
     await preflightRestore(request, (warning) => warnings.push(warning));
     return warnings.join('\n');
   };
   expect(await warningsOf({})).toContain(`the partial backup ${id} is newer`);
-  expect(await warningsOf({ at: lastMark.wallMs })).not.toContain('partial');
+  expect(await warningsOf({ at: lastRestorePoint.wallMs })).not.toContain('partial');
 });
 
 it("skips another program's manifest in a directory named backups", async () => {
@@ -115,7 +118,7 @@ it("skips another program's manifest in a directory named backups", async () => 
 });
 
 it('explains restore points that have no base backup yet, and suggests a point that can be restored', async () => {
-  const last = await readRestorePoint(target, lastMark);
+  const last = await readRestorePoint(target, lastRestorePoint);
   const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
   const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [
     epoch,
@@ -128,11 +131,11 @@ it('explains restore points that have no base backup yet, and suggests a point t
   await target.put(name, encodeRestorePoint(afterGap, timeline));
 
   const catalog = await BackupCatalog.open(target);
-  const suggestion = `--backup ${newest.manifest.id} --at ${formatTimestamp(lastMark.wallMs)}`;
+  const suggestion = `--backup ${newest.manifest.id} --at ${formatTimestamp(lastRestorePoint.wallMs)}`;
   await expect(catalog.selectIntact(latest)).rejects.toThrow(
     new RegExp(`has no base backup.*${suggestion}$`),
   );
-  expect((await verify({ backup: newest.manifest.id, at: lastMark.wallMs })).problems).toEqual([]);
+  expect((await verify({ backup: newest.manifest.id, at: lastRestorePoint.wallMs })).problems).toEqual([]);
 });
 
 /**
@@ -146,7 +149,7 @@ async function verifyWhileDeleting(deleted: RestorePointFile[]): Promise<string[
       for (const { name } of deleted) await this.delete(name);
     }
   }
-  target = new ShrinkingTarget(folder);
+  target = new ShrinkingTarget(directory);
   return (await verify({ all: true })).problems;
 }
 

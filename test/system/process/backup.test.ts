@@ -17,13 +17,13 @@ jest.setTimeout(300_000);
 
 const program = path.resolve(import.meta.dirname, '../../../cli/main.js');
 let cluster: ProcessCluster;
-let folder: string;
+let directory: string;
 /** File with the private key, which no cluster process has. */
 let keyFile: string;
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'kvorum-backup-'));
-  keyFile = path.join(folder, 'key.txt');
+  directory = await mkdtemp(path.join(tmpdir(), 'kvorum-backup-'));
+  keyFile = path.join(directory, 'key.txt');
   const { data } = await kvorum('backup-keygen');
   await writeFile(keyFile, data);
   const [recipient = ''] = /age1\w+/.exec(data) ?? [];
@@ -34,16 +34,16 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await cluster.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
-function kvorum(...words: string[]): Promise<{ code: number | null; said: string; data: string }> {
-  const child = spawn(process.execPath, [program, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
-  let said = '';
+function kvorum(...args: string[]): Promise<{ code: number | null; output: string; data: string }> {
+  const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
+  let output = '';
   let data = '';
-  child.stderr.on('data', (text: Buffer) => (said += text.toString()));
+  child.stderr.on('data', (text: Buffer) => (output += text.toString()));
   child.stdout.on('data', (text: Buffer) => (data += text.toString()));
-  return new Promise((resolve) => child.once('close', (code) => resolve({ code, said, data })));
+  return new Promise((resolve) => child.once('close', (code) => resolve({ code, output, data })));
 }
 
 /** Writes numbered keys sequentially, each after the previous write was acknowledged. */
@@ -69,7 +69,7 @@ async function rowsIn(place: string): Promise<Map<number, string>> {
     loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
   const [found] = await listBackups(target);
-  const reader = await BackupReader.open(target, found?.directory ?? '', folder);
+  const reader = await BackupReader.open(target, found?.directory ?? '', directory);
   const rows = new Map<number, string>();
   for (const { partition } of reader.manifest.partitions) {
     const restored = await reader.partition(partition);
@@ -88,14 +88,14 @@ it('captures a consistent point in time, with all earlier writes and no later on
   const writing = writer.run();
   while (writer.written < 200) await new Promise((resolve) => setTimeout(resolve, 20));
   const before = writer.written;
-  const place = path.join(folder, 'one');
-  const made = await kvorum('backup', '--to', place, '--controller', cluster.controller);
+  const place = path.join(directory, 'one');
+  const created = await kvorum('backup', '--to', place, '--controller', cluster.controller);
   const after = writer.written;
   writer.isOver = true;
   await writing;
-  expect(made).toMatchObject({
+  expect(created).toMatchObject({
     code: 0,
-    said: expect.stringContaining('good: the store as it was at') as unknown,
+    output: expect.stringContaining('good: the store as it was at') as unknown,
   });
   const rows = await rowsIn(place);
   expect(rows.size).toBeGreaterThanOrEqual(before);
@@ -113,15 +113,15 @@ it('captures a consistent point in time, with all earlier writes and no later on
 });
 
 it('completes when a worker is killed, and rejects a directory that the requester cannot write to', async () => {
-  const making = kvorum('backup', '--to', path.join(folder, 'two'), '--endpoint', cluster.workerUrl(0));
+  const making = kvorum('backup', '--to', path.join(directory, 'two'), '--endpoint', cluster.workerUrl(0));
   process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
   expect(await making).toMatchObject({ code: 0 });
-  const asked = await fetch(`${cluster.controller}/v1/backups`, {
+  const requested = await fetch(`${cluster.controller}/v1/backups`, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ folder: '/etc', proof: '0'.repeat(32) }),
   });
-  expect(asked.status).toBe(403);
+  expect(requested.status).toBe(403);
   expect(await readdir('/etc')).not.toContain('local');
 });
 
@@ -135,19 +135,19 @@ it('restores deleted keys without overwriting later writes', async () => {
   const all = await count();
   expect((await fetch(`${url}/v1/keys?prefix=row-1`, { method: 'DELETE' })).ok).toBe(true);
   expect((await fetch(`${url}/v1/kv/row-1`, { method: 'PUT', body: 'new' })).ok).toBe(true);
-  const place = ['--from', path.join(folder, 'two'), '--backup-identity', keyFile, '--endpoint', url];
+  const place = ['--from', path.join(directory, 'two'), '--backup-identity', keyFile, '--endpoint', url];
   const restore = (...more: string[]) => kvorum('restore', 'row-1', ...place, ...more);
-  const saying = (text: string) => ({ code: 0, said: expect.stringContaining(text) as unknown });
-  expect(await restore('--dry-run')).toMatchObject(saying(`${all - 1} keys would be restored`));
+  const succeedsWith = (text: string) => ({ code: 0, output: expect.stringContaining(text) as unknown });
+  expect(await restore('--dry-run')).toMatchObject(succeedsWith(`${all - 1} keys would be restored`));
   expect(await count()).toBe(1);
-  expect(await restore()).toMatchObject(saying(`${all - 1} keys restored`));
+  expect(await restore()).toMatchObject(succeedsWith(`${all - 1} keys restored`));
   expect([await count(), await valueOf('row-1'), await valueOf('row-10')]).toEqual([all, 'new', 'value 10']);
-  expect(await restore('--on-conflict', 'overwrite')).toMatchObject(saying('1 key overwritten'));
+  expect(await restore('--on-conflict', 'overwrite')).toMatchObject(succeedsWith('1 key overwritten'));
   expect(await valueOf('row-1')).toBe('value 1');
   const older = ['--at', '2020-01-01T00:00Z'];
   expect(await restore(...older)).toMatchObject({
     code: 3,
-    said: expect.stringContaining('no backup is as old') as unknown,
+    output: expect.stringContaining('no backup is as old') as unknown,
   });
 });
 
@@ -162,7 +162,7 @@ it('does not revive a key that expired after the backup of an idle partition', a
   };
   expect((await fetch(`${url}?ttl=8`, { method: 'PUT', body: 'ada' })).ok).toBe(true);
   await until(6);
-  const place = path.join(folder, 'idle');
+  const place = path.join(directory, 'idle');
   const before = await secondsLeft();
   expect((await kvorum('backup', '--to', place, '--controller', cluster.controller)).code).toBe(0);
 
@@ -170,17 +170,17 @@ it('does not revive a key that expired after the backup of an idle partition', a
     new DirectoryTarget(place),
     loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
-  const reader = await BackupReader.open(target, (await listBackups(target))[0]?.directory ?? '', folder);
+  const reader = await BackupReader.open(target, (await listBackups(target))[0]?.directory ?? '', directory);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));
   let expired = 0;
-  const wanted = {
+  const desired = {
     prefix: Buffer.from('session'),
     elapsedMs: 0,
     wallMs: 0,
     onExpired: () => void (expired += 1),
   };
   // On a very slow machine the key expires before the backup is taken.
-  const [{ ttl = Infinity } = { ttl: 0 }] = toImportRows(restored, wanted);
+  const [{ ttl = Infinity } = { ttl: 0 }] = toImportRows(restored, desired);
   restored.close();
   await reader.close();
   expect(ttl).toBeLessThanOrEqual(before + 0.001);

@@ -20,9 +20,9 @@ import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import { EndOfTick } from '../../../platform/time/end-of-tick.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
-import { serveFakeApi, type HttpFace } from '../../support/fake-api/http-server.js';
+import { serveFakeApi, type FakeHttpServer } from '../../support/fake-api/http-server.js';
 import { eventually } from './cluster.js';
-import { LoneProcesses } from './manual-cluster.js';
+import { ManualCluster } from './manual-cluster.js';
 import { testKeys } from '../../support/cluster-keys.js';
 
 const namespace = 'default';
@@ -39,13 +39,13 @@ export class ClusterWithApi {
 
   private constructor(
     readonly api: FakeApiServer,
-    readonly processes: LoneProcesses,
-    private readonly face: HttpFace,
+    readonly processes: ManualCluster,
+    private readonly face: FakeHttpServer,
     private readonly workers: number,
   ) {}
 
   static async start(workers: number, spec: object): Promise<ClusterWithApi> {
-    const processes = await LoneProcesses.create(workers, `${namespace}/${name}`);
+    const processes = await ManualCluster.create(workers, `${namespace}/${name}`);
     const api = new FakeApiServer();
     const cluster = new ClusterWithApi(api, processes, await serveFakeApi(api), workers);
     cluster.create('kvorumclusters', 'KvorumCluster', name, { workers, partitions: 8, image: 'i', ...spec });
@@ -144,23 +144,24 @@ export class ClusterWithApi {
   }
 
   /** Creates a backup as the operator does for a KvorumBackup. */
-  async backUp(folder: string): Promise<void> {
+  async backUp(directory: string): Promise<void> {
     const backups = this.operator?.host.backups();
-    const begun = backups?.start({ target: { folder }, timeoutMs: 60_000, keepUntilMs: 0 });
-    if (begun === undefined || 'refused' in begun) throw new Error(begun?.refused ?? 'there is no operator');
+    const started = backups?.start({ target: { folder: directory }, timeoutMs: 60_000, keepUntilMs: 0 });
+    if (started === undefined || 'refused' in started)
+      throw new Error(started?.refused ?? 'there is no operator');
     await eventually('a good backup', () =>
-      Promise.resolve(backups?.progress(begun.id)?.phase === 'Completed' || undefined),
+      Promise.resolve(backups?.progress(started.id)?.phase === 'Completed' || undefined),
     );
   }
 
   /** Starts reconciling KvorumRestore objects. */
-  startRestores(folder: string): void {
+  startRestores(directory: string): void {
     const { operator } = this;
     this.restores = new RestoreReconciler({
       ...{ transport: new ClientTransport(this.face.config), timers: new SystemTimers() },
       ...{ namespace, cluster: name, emit: () => undefined, warn: () => undefined },
       restores: () => operator?.host.keyRestores() ?? null,
-      source: () => ({ target: { folder }, sourceCluster: `${namespace}/${name}` }),
+      source: () => ({ target: { folder: directory }, sourceCluster: `${namespace}/${name}` }),
     });
     this.restores.start();
   }
@@ -179,7 +180,7 @@ export class ClusterWithApi {
     await this.face.close();
   }
 
-  ask(worker: number, target: string, token: string | null, init: RequestInit = {}): Promise<Response> {
+  request(worker: number, target: string, token: string | null, init: RequestInit = {}): Promise<Response> {
     const headers: Record<string, string> = token === null ? {} : { Authorization: `Bearer ${token}` };
     return fetch(`http://127.0.0.1:${this.processes.portOf(worker)}${target}`, { ...init, headers });
   }

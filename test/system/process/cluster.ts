@@ -69,9 +69,9 @@ export async function eventually<T>(
   attempt: () => Promise<T | undefined>,
   withinMs = 60_000,
 ): Promise<T> {
-  const giveUpAt = Date.now() + withinMs;
+  const deadline = Date.now() + withinMs;
   let last: unknown;
-  while (Date.now() < giveUpAt) {
+  while (Date.now() < deadline) {
     try {
       const found = await attempt();
       if (found !== undefined) return found;
@@ -94,7 +94,7 @@ export class ProcessCluster {
   output = '';
 
   private constructor(
-    readonly folder: string,
+    readonly directory: string,
     readonly port: number,
     private readonly options: string[],
     private readonly disks: SmallDisks | null,
@@ -105,13 +105,13 @@ export class ProcessCluster {
   static async start(
     options: string[] = [],
     disks: SmallDisks | null = null,
-    fill: (folder: string) => void | Promise<void> = () => undefined,
+    fill: (directory: string) => void | Promise<void> = () => undefined,
     environment: Record<string, string> = {},
   ): Promise<ProcessCluster> {
     const port = await freePorts(portsUsed);
-    const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-process-'));
-    await fill(folder);
-    const cluster = new ProcessCluster(folder, port, options, disks, environment);
+    const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-process-'));
+    await fill(directory);
+    const cluster = new ProcessCluster(directory, port, options, disks, environment);
     await cluster.launch();
     return cluster;
   }
@@ -134,9 +134,9 @@ export class ProcessCluster {
     options: readonly string[] = this.options,
     isReady: () => Promise<unknown> = () => this.fullyReplicated(),
   ): Promise<void> {
-    const settings = ['--port', String(this.port), '--data-dir', this.folder, ...options];
+    const settings = ['--port', String(this.port), '--data-dir', this.directory, ...options];
     const command = [process.execPath, launcher, ...settings];
-    const [program = '', ...args] = this.disks?.wrap(this.folder, command) ?? command;
+    const [program = '', ...args] = this.disks?.wrap(this.directory, command) ?? command;
     const env = { ...process.env, ...this.environment };
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'], env });
     this.disks?.startedAs(child.pid ?? 0);
@@ -183,7 +183,7 @@ export class ProcessCluster {
   }
 
   /** Waits until the worker is connected with a process ID other than `ended`. */
-  async backAfter(worker: string, ended: number): Promise<void> {
+  async waitForRestart(worker: string, ended: number): Promise<void> {
     await eventually(`${worker} is back`, async () =>
       (await this.pidOf(worker)) !== ended ? true : undefined,
     );
@@ -196,11 +196,11 @@ export class ProcessCluster {
       try {
         const reply = await fetch(`${worker.url}/v1/explain/${key}`, { signal: AbortSignal.timeout(2_000) });
         if (!reply.ok) continue;
-        const answer = (await reply.json()) as Omit<Placement, 'primary'> & {
+        const response = (await reply.json()) as Omit<Placement, 'primary'> & {
           primary: string | { id: string };
         };
-        const { primary } = answer;
-        return { ...answer, primary: typeof primary === 'string' ? primary : primary.id };
+        const { primary } = response;
+        return { ...response, primary: typeof primary === 'string' ? primary : primary.id };
       } catch {
         // Tries the next worker.
       }
@@ -230,7 +230,7 @@ export class ProcessCluster {
 
   async stop(): Promise<void> {
     await this.killAll().catch(() => undefined);
-    await rm(this.folder, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 
   /** Sends SIGINT to the launcher, as Ctrl-C does, and returns its exit code. */

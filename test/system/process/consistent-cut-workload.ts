@@ -15,7 +15,7 @@ interface Operation {
 const clients = 6;
 const keysOfClient = 20;
 
-export class CutWitness {
+export class ConsistentCutWorkload {
   private readonly operations = new Map<string, Operation[]>();
   private stopped = false;
   private loops: Promise<void>[] = [];
@@ -64,7 +64,7 @@ export class CutWitness {
    * Checks that `found` is the state at some time between `from` and `to`. Returns a description of the
    * violation, or undefined if there is none. In `found`, null means that a key is absent.
    */
-  judge(found: ReadonlyMap<string, string | null>, from: number, to: number): string | undefined {
+  check(found: ReadonlyMap<string, string | null>, from: number, to: number): string | undefined {
     let instant = from;
     for (;;) {
       let later = instant;

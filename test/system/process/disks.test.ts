@@ -24,10 +24,10 @@ beforeAll(async () => {
 
 afterAll(() => running.stop());
 
-function folderOf(worker: string): string {
-  const name = readdirSync(running.folder).find((entry) => entry === worker || entry.endsWith(worker));
-  if (name === undefined) throw new Error(`no folder of ${worker} in ${running.folder}`);
-  return path.join(running.folder, name);
+function directoryOf(worker: string): string {
+  const name = readdirSync(running.directory).find((entry) => entry === worker || entry.endsWith(worker));
+  if (name === undefined) throw new Error(`no folder of ${worker} in ${running.directory}`);
+  return path.join(running.directory, name);
 }
 
 async function writeFor(ms: number): Promise<void> {
@@ -79,31 +79,31 @@ describe('a multi-process cluster', () => {
     const { primary } = await running.explain('key-0');
     const pid = await running.pidOf(primary);
     process.kill(pid, 'SIGKILL');
-    await rm(folderOf(primary), { recursive: true });
-    await running.backAfter(primary, pid);
+    await rm(directoryOf(primary), { recursive: true });
+    await running.waitForRestart(primary, pid);
     await running.fullyReplicated();
     await readAll();
   });
 
   it('quarantines and rebuilds a worker whose data directory was rolled back', async () => {
     const { primary } = await running.explain('key-0');
-    const folder = folderOf(primary);
-    const copy = `${running.folder}-older`;
+    const directory = directoryOf(primary);
+    const copy = `${running.directory}-older`;
     const first = await running.pidOf(primary);
     process.kill(first, 'SIGKILL');
-    await cp(folder, copy, { recursive: true });
-    await running.backAfter(primary, first);
+    await cp(directory, copy, { recursive: true });
+    await running.waitForRestart(primary, first);
     await running.fullyReplicated();
     await writeFor(1_000);
     const second = await running.pidOf(primary);
     process.kill(second, 'SIGKILL');
-    await rm(folder, { recursive: true });
-    await cp(copy, folder, { recursive: true });
+    await rm(directory, { recursive: true });
+    await cp(copy, directory, { recursive: true });
     await rm(copy, { recursive: true });
     await eventually('the stale files are quarantined', () =>
-      Promise.resolve(readdirSync(folder).some((name) => name.includes('disowned')) ? true : undefined),
+      Promise.resolve(readdirSync(directory).some((name) => name.includes('disowned')) ? true : undefined),
     );
-    await running.backAfter(primary, second);
+    await running.waitForRestart(primary, second);
     await running.fullyReplicated();
     await readAll();
     const { workers } = await running.status();

@@ -12,7 +12,7 @@ import { fetchClusterStatus } from '../../../cli/local/status-client.js';
 import { readRepositoryFile, repositoryRoot } from '../../support/code-blocks.js';
 import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
-import { typed, type TypedCommands } from './interactive-shell.js';
+import { runInShell, type ShellResult } from './interactive-shell.js';
 
 export interface HostProfile {
   /** Options of both `npm start` and `npm run restore`. Options in a typed command override them. */
@@ -106,19 +106,19 @@ function keyTarget(key: string): string {
 }
 
 export class DocumentedHost {
-  readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-procedures-'));
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-procedures-'));
   /** Replaces `/backups` and `/mnt/backup` in commands. */
-  readonly backups = path.join(this.folder, 'backups');
+  readonly backups = path.join(this.directory, 'backups');
   readonly environment: Record<string, string> = {};
   /** In the order of their start. `npx kvorum` connects to the first. */
-  private readonly started: { cluster: HostCluster; launcher: TypedCommands }[] = [];
+  private readonly started: { cluster: HostCluster; launcher: ShellResult }[] = [];
 
   constructor(private readonly profile: HostProfile) {
     mkdirSync(this.backups);
   }
 
   /** Runs a command and returns its result, even if it fails. */
-  attempt(command: string): TypedCommands['ended'] {
+  attempt(command: string): ShellResult['ended'] {
     const restore = `${scriptCommand('restore')} ${this.profile.options}`;
     return this.type(`npm() { [ "$1 $2 $3" = "run restore --" ]; shift 3; ${restore} "$@"; }`, command).ended;
   }
@@ -137,7 +137,7 @@ export class DocumentedHost {
     const start = `${scriptCommand('start')} --port ${port} ${options} ${startOptions}`;
     const launcher = this.type(`npm() { shift 2; exec ${start} "$@"; }`, command);
     const dataDir = /--data-dir (\S+)/.exec(command)?.[1] ?? 'kvorum-data';
-    const ca = path.join(this.folder, dataDir, 'tls/ca.crt');
+    const ca = path.join(this.directory, dataDir, 'tls/ca.crt');
     const isOver = async () =>
       launcher.child.exitCode !== null ||
       (await fetchClusterStatus(`http://127.0.0.1:${port}`))?.isAvailable === true;
@@ -184,18 +184,18 @@ export class DocumentedHost {
 
   async close(): Promise<void> {
     await this.stopClusters();
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
-  private type(npm: string, command: string): TypedCommands {
+  private type(npm: string, command: string): ShellResult {
     const cluster = this.started[0]?.cluster;
     const environment = {
       ...{ KVORUM_URL: cluster?.url ?? '', KVORUM_CA: cluster?.ca ?? '', KVORUM_TOKEN: this.profile.token },
       ...this.environment,
     };
     const here = command.replaceAll(/(?<= )(?:\/mnt\/backup|\/backups)\b/g, this.backups);
-    return typed(
-      { shell: 'bash', cwd: this.folder, port: cluster?.port ?? 0, environment },
+    return runInShell(
+      { shell: 'bash', cwd: this.directory, port: cluster?.port ?? 0, environment },
       `${npm}\n${here}`,
     );
   }

@@ -95,23 +95,23 @@ async function expectFullState(worker: string, { end, retries }: FixtureRecord):
 }
 
 async function unpack(name: string) {
-  const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-fixture-'));
-  cleanups.push(() => rm(folder, { recursive: true, force: true }));
-  const record = unpackFixture(name, folder);
+  const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-fixture-'));
+  cleanups.push(() => rm(directory, { recursive: true, force: true }));
+  const record = unpackFixture(name, directory);
 
   const environment = clockAt(record.endedAtMs + hourMs);
   if (record.identity !== undefined) environment.KVORUM_BACKUP_IDENTITY = record.identity;
-  const succeed = async (...words: string[]) => {
-    const { code, stderr } = await kvorum(words, { environment });
+  const succeed = async (...args: string[]) => {
+    const { code, stderr } = await kvorum(args, { environment });
     expect(code === 0 ? 'success' : `exit code ${code}: ${stderr}`).toBe('success');
   };
-  return { folder, record, environment, succeed };
+  return { folder: directory, record, environment, succeed };
 }
 
 describe.each(fixturesOf('data'))('%s', (name) => {
   it('serves all data, deduplicates old retries and preserves queue order', async () => {
     const { record, environment } = await unpack(name);
-    const fill = (folder: string) => void unpackFixture(name, folder);
+    const fill = (directory: string) => void unpackFixture(name, directory);
     await expectFullState(await start(['--workers', '3'], null, fill, environment), record);
   });
 });

@@ -11,7 +11,7 @@ import { itWith } from '../../support/conditional-tests.js';
 import { program as kvorum } from '../cli/command.js';
 import { eventually, ProcessCluster } from './cluster.js';
 import { freePorts } from './free-ports.js';
-import { typed } from './interactive-shell.js';
+import { runInShell } from './interactive-shell.js';
 
 jest.setTimeout(300_000);
 
@@ -37,9 +37,9 @@ class Program {
   private readonly child: ChildProcess;
 
   constructor(command: readonly string[], environment: Record<string, string> = {}) {
-    const [name = '', ...words] = command;
+    const [name = '', ...args] = command;
     const env = { ...process.env, KVORUM_URL: urls.join(','), ...environment };
-    this.child = spawn(name, words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.child = spawn(name, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [this.child.stdout, this.child.stderr])
       stream?.setEncoding('utf8').on('data', (text: string) => (this.output += text));
     this.ended = new Promise((resolve) => this.child.once('close', resolve));
@@ -55,14 +55,14 @@ class Program {
     return [...this.output.matchAll(new RegExp(`^${word} (.+)$`, 'gm'))].map(([, rest = '']) => rest);
   }
 
-  async says(text: string): Promise<void> {
+  async waitForOutput(text: string): Promise<void> {
     const found = () => Promise.resolve(this.output.includes(text) || undefined);
     await eventually(() => `${text} in:\n${this.output}`, found);
   }
 }
 
-function example(name: string, ...words: string[]): Program {
-  return new Program([process.execPath, path.join(root, 'dist/examples', `${name}.js`), ...words]);
+function example(name: string, ...args: string[]): Program {
+  return new Program([process.execPath, path.join(root, 'dist/examples', `${name}.js`), ...args]);
 }
 
 /** Starts two instances of an example web server, and returns their URLs once they are ready. */
@@ -71,7 +71,7 @@ async function servers(name: string): Promise<string[]> {
   return Promise.all(
     [first, first + 1].map(async (port) => {
       const file = path.join(root, 'dist/examples', `${name}.js`);
-      await new Program([process.execPath, file], { PORT: String(port) }).says('ready');
+      await new Program([process.execPath, file], { PORT: String(port) }).waitForOutput('ready');
       return `http://127.0.0.1:${port}`;
     }),
   );
@@ -114,7 +114,7 @@ itWith('bash', 'curl')(
     try {
       await cluster.fullyReplicated();
       const terminal = { shell: 'bash', cwd, port: cluster.port, environment: {} } as const;
-      const { stdout } = await typed(terminal, commands.join('')).ended;
+      const { stdout } = await runInShell(terminal, commands.join('')).ended;
       expect(stdout).toMatch(/welcome\nada\n.*"expiresIn".*ada\n/s);
     } finally {
       rmSync(cwd, { recursive: true });
@@ -140,8 +140,8 @@ it('feature-flags: a change reaches all servers, and flags stay readable during 
 it('rate-limit: the limit is exact during a failover', async () => {
   const places = await servers('rate-limit');
   const killed = killPrimaryOf('requests/ada');
-  const asked = Array.from({ length: 150 }, (_, at) => fetch(`${places[at % 2] ?? ''}/ada`));
-  const statuses = (await Promise.all(asked)).map(({ status }) => status);
+  const requested = Array.from({ length: 150 }, (_, at) => fetch(`${places[at % 2] ?? ''}/ada`));
+  const statuses = (await Promise.all(requested)).map(({ status }) => status);
   await killed;
   expect(statuses.filter((status) => status === 200)).toHaveLength(100);
   expect(statuses.filter((status) => status === 429)).toHaveLength(50);
@@ -205,29 +205,31 @@ interface Container {
 }
 
 it('config-reload: the files of a pod stay in sync with the keys', async () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pod-'));
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-pod-'));
   try {
     const text = readFileSync(path.join(root, 'client/examples/config-reload/pod.yaml'), 'utf8');
-    const here = text.replaceAll('/tmp/', `${folder}/`).replaceAll(/(?<= )\/config/g, `${folder}/config`);
+    const here = text
+      .replaceAll('/tmp/', `${directory}/`)
+      .replaceAll(/(?<= )\/config/g, `${directory}/config`);
     const { spec } = parse(here) as { spec: { initContainers: Container[]; containers: Container[] } };
     const [sidecar] = spec.initContainers;
-    const words = sidecar?.args ?? [];
+    const args = sidecar?.args ?? [];
     const configs = connect(urls).collection('config/');
     await configs.put('greeting', 'hello');
-    const watching = new Program([process.execPath, kvorum, ...words]);
+    const watching = new Program([process.execPath, kvorum, ...args]);
     const whole = sidecar?.startupProbe?.exec.command.at(-1) ?? '';
     await eventually(
       () => `all files:\n${watching.output}`,
       () => Promise.resolve(existsSync(whole) || undefined),
     );
     const reading = new Program(spec.containers[0]?.command ?? []);
-    await reading.says('hello\n');
+    await reading.waitForOutput('hello\n');
     await killPrimaryOf('config/greeting');
     await configs.put('greeting', 'hello again');
-    await reading.says('hello again\n');
+    await reading.waitForOutput('hello again\n');
   } finally {
     for (const program of running) program.end('SIGKILL');
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 });
 

@@ -43,7 +43,7 @@ describe('a multi-process cluster', () => {
     const pid = await running.pidOf(primary);
     const failures = await failuresDuring(await urlsWithout(primary), async () => {
       process.kill(pid, 'SIGTERM');
-      await running.backAfter(primary, pid);
+      await running.waitForRestart(primary, pid);
     });
     expect(failures).toEqual([]);
     await running.fullyReplicated();

@@ -41,7 +41,7 @@ itWith('small disks')('starts on a full disk', async () => {
     const { status } = await fetch(`${running.workerUrl(index % 3)}${key}`);
     expect(status).toBe(200);
   }
-  for (const worker of workers) disks.makeRoom(worker);
+  for (const worker of workers) disks.freeSpace(worker);
   await eventually('writes', async () => {
     const { status } = await fetch(`${running.workerUrl(1)}/v1/kv/after`, { method: 'PUT', body: 'x' });
     return status === 201 || status === 200 || undefined;

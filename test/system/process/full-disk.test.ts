@@ -22,14 +22,14 @@ afterEach(async () => {
   cluster = null;
 });
 
-interface Scene {
+interface PlannerFixture {
   running: ProcessCluster;
   recorder: Recorder;
   disks: SmallDisks;
   urls: string[];
 }
 
-async function start(): Promise<Scene> {
+async function start(): Promise<PlannerFixture> {
   const disks = new SmallDisks(workers, diskBytes);
   const options = ['--workers', '3', '--partitions', '16', '--no-restart'];
   cluster = await ProcessCluster.start(options, disks);
@@ -39,7 +39,7 @@ async function start(): Promise<Scene> {
 }
 
 /** Runs `act` under client load, then checks the history of all requests. */
-async function underLoad({ recorder, urls }: Scene, act: () => Promise<void>): Promise<void> {
+async function underLoad({ recorder, urls }: PlannerFixture, act: () => Promise<void>): Promise<void> {
   let stopped = false;
   const clients = Array.from({ length: 4 }, () => recorder.clientLoop(urls, keys, () => stopped));
   try {
@@ -53,24 +53,24 @@ async function underLoad({ recorder, urls }: Scene, act: () => Promise<void>): P
   expect(checkVersions(recorder.history)).toBeUndefined();
 }
 
-async function putStatuses({ recorder, urls }: Scene): Promise<number[]> {
+async function putStatuses({ recorder, urls }: PlannerFixture): Promise<number[]> {
   const puts = keys.map((key, index) => recorder.put(urls[index % urls.length] ?? '', key));
   return (await Promise.all(puts)).map(({ status }) => status);
 }
 
-/** Writes all keys repeatedly until every write of a round returns one of the `wanted` statuses. */
-async function everyPutAnswers(scene: Scene, what: string, wanted: number[]): Promise<void> {
+/** Writes all keys repeatedly until every write of a round returns one of the `desired` statuses. */
+async function everyPutReturns(fixture: PlannerFixture, what: string, desired: number[]): Promise<void> {
   let seen: number[] = [];
   await eventually(
     () => `${what}: ${seen.join(' ')}`,
     async () => {
-      seen = await putStatuses(scene);
-      return seen.every((status) => wanted.includes(status)) || undefined;
+      seen = await putStatuses(fixture);
+      return seen.every((status) => desired.includes(status)) || undefined;
     },
   );
 }
 
-async function readEverything({ recorder, urls }: Scene): Promise<void> {
+async function readEverything({ recorder, urls }: PlannerFixture): Promise<void> {
   for (const key of keys) {
     for (const url of urls) {
       const { type } = await recorder.get(url, key);
@@ -85,13 +85,13 @@ async function readEverything({ recorder, urls }: Scene): Promise<void> {
 
 describeWith('small disks')('workers with full disks', () => {
   it('hands over the primaries of a worker with a full disk, and keeps accepting writes', async () => {
-    const scene = await start();
-    const { running, recorder, disks } = scene;
-    await everyPutAnswers(scene, 'every key is written', [200, 201]);
+    const fixture = await start();
+    const { running, recorder, disks } = fixture;
+    await everyPutReturns(fixture, 'every key is written', [200, 201]);
     const before = await running.pids();
     const { primary } = await running.explain('key-0');
     let handedOverAt = Infinity;
-    await underLoad(scene, async () => {
+    await underLoad(fixture, async () => {
       disks.fill(primary);
       await eventually('the worker gives its primaries away', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
@@ -99,7 +99,7 @@ describeWith('small disks')('workers with full disks', () => {
       });
       handedOverAt = performance.now();
       await sleep(2_000);
-      disks.makeRoom(primary);
+      disks.freeSpace(primary);
       await eventually('the worker has free space again', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
         return full?.diskFull === false || undefined;
@@ -108,58 +108,58 @@ describeWith('small disks')('workers with full disks', () => {
     // Requests that were already in flight may fail later with an unknown outcome.
     expect(recorder.failures.filter(({ invokedAt }) => invokedAt > handedOverAt)).toEqual([]);
     await running.fullyReplicated();
-    await readEverything(scene);
+    await readEverything(fixture);
     expect(await running.pids()).toEqual(before);
   });
 
   it('rejects writes with 507 and serves reads while all disks are full, then recovers', async () => {
-    const scene = await start();
-    const { running, recorder, disks } = scene;
-    await everyPutAnswers(scene, 'every key is written', [200, 201]);
+    const fixture = await start();
+    const { running, recorder, disks } = fixture;
+    await everyPutReturns(fixture, 'every key is written', [200, 201]);
     const before = await running.pids();
-    await underLoad(scene, async () => {
+    await underLoad(fixture, async () => {
       // Leaves slightly less than the reserve, which is 5% of a small disk.
       for (const worker of workers) disks.fill(worker, diskBytes / 21);
-      await everyPutAnswers(scene, 'every write is refused', [507]);
+      await everyPutReturns(fixture, 'every write is refused', [507]);
       for (const worker of workers) disks.fill(worker);
-      for (let round = 0; round < 3; round += 1) await readEverything(scene);
-      expect(await putStatuses(scene)).toEqual(keys.map(() => 507));
-      for (const worker of workers) disks.makeRoom(worker);
-      await everyPutAnswers(scene, 'every write is taken again', [200]);
+      for (let round = 0; round < 3; round += 1) await readEverything(fixture);
+      expect(await putStatuses(fixture)).toEqual(keys.map(() => 507));
+      for (const worker of workers) disks.freeSpace(worker);
+      await everyPutReturns(fixture, 'every write is taken again', [200]);
     });
     await running.fullyReplicated();
-    await readEverything(scene);
+    await readEverything(fixture);
     expect(recorder.failures.filter(({ what }) => what === 'PUT 507').length).toBeGreaterThan(keys.length);
     expect(await running.pids()).toEqual(before);
   });
 
   it('loses no acknowledged write and recovers automatically when all disks fill up suddenly', async () => {
-    const scene = await start();
-    const { running, disks } = scene;
-    await everyPutAnswers(scene, 'every key is written', [200, 201]);
+    const fixture = await start();
+    const { running, disks } = fixture;
+    await everyPutReturns(fixture, 'every key is written', [200, 201]);
     const before = await running.pids();
-    await underLoad(scene, async () => {
+    await underLoad(fixture, async () => {
       for (let round = 0; round < 2; round += 1) {
         for (const worker of workers) disks.fill(worker);
-        await everyPutAnswers(scene, 'no write is taken', [503, 504, 507]);
-        for (const worker of workers) disks.makeRoom(worker);
-        await everyPutAnswers(scene, 'every write is taken again', [200]);
+        await everyPutReturns(fixture, 'no write is taken', [503, 504, 507]);
+        for (const worker of workers) disks.freeSpace(worker);
+        await everyPutReturns(fixture, 'every write is taken again', [200]);
       }
     });
     await running.fullyReplicated();
-    await readEverything(scene);
+    await readEverything(fixture);
     expect(await running.pids()).toEqual(before);
   });
 
   it('frees space through deletes after clients fill all disks, even while a worker is paused', async () => {
-    const scene = await start();
-    const { running, recorder, urls } = scene;
-    const filled = await fillByWriting(scene);
-    expect(await putStatuses(scene)).toEqual(keys.map(() => 507));
+    const fixture = await start();
+    const { running, recorder, urls } = fixture;
+    const filled = await fillByWriting(fixture);
+    expect(await putStatuses(fixture)).toEqual(keys.map(() => 507));
     const kept = filled.filter((_, index) => index % 4 === 0);
     const removed = filled.filter((_, index) => index % 4 !== 0);
-    for (const key of removed) await deleted(scene, key);
-    await everyPutAnswers(scene, 'new keys are written', [200, 201]);
+    for (const key of removed) await deleted(fixture, key);
+    await everyPutReturns(fixture, 'new keys are written', [200, 201]);
 
     const stopped = await running.pidOf('worker-3');
     process.kill(stopped, 'SIGSTOP');
@@ -172,24 +172,24 @@ describeWith('small disks')('workers with full disks', () => {
       process.kill(stopped, 'SIGCONT');
     }
     await running.fullyReplicated();
-    await everyPutAnswers(scene, 'writes resume', [200]);
-    for (const key of kept.slice(0, 10)) await deleted(scene, key);
+    await everyPutReturns(fixture, 'writes resume', [200]);
+    for (const key of kept.slice(0, 10)) await deleted(fixture, key);
     for (const key of kept.slice(10))
       expect(await recorder.get(urls[0] ?? '', key)).toMatchObject({ type: 'found' });
   });
 });
 
 /** Writes new keys until writes are still rejected after a pause. Returns the keys that were accepted. */
-async function fillByWriting({ recorder, urls }: Scene): Promise<string[]> {
+async function fillByWriting({ recorder, urls }: PlannerFixture): Promise<string[]> {
   const taken: string[] = [];
   for (let before = -1; taken.length > before;) {
     before = taken.length;
-    let refused = 0;
-    for (let index = 0; refused < 200; index += 1) {
+    let rejected = 0;
+    for (let index = 0; rejected < 200; index += 1) {
       const key = `filling-${before}-${index}`;
       const { status } = await recorder.put(urls[index % urls.length] ?? '', key);
       if (status === 201) taken.push(key);
-      refused = status === 507 ? refused + 1 : 0;
+      rejected = status === 507 ? rejected + 1 : 0;
     }
     // The space estimate for unapplied entries is conservative, so applying them frees some.
     await sleep(2 * defaultLimits.applyDelayMs);
@@ -197,7 +197,7 @@ async function fillByWriting({ recorder, urls }: Scene): Promise<string[]> {
   return taken;
 }
 
-async function deleted({ urls }: Scene, key: string): Promise<void> {
+async function deleted({ urls }: PlannerFixture, key: string): Promise<void> {
   let status = 0;
   await eventually(
     () => `${key} is deleted: ${status}`,

@@ -93,7 +93,7 @@ it.each<[string, unknown]>([
 });
 
 it('POST /v1/backups on the controller with every mutation of its body', async () => {
-  const body = { folder: cluster.folder, proof: 'a'.repeat(32) };
+  const body = { folder: cluster.directory, proof: 'a'.repeat(32) };
   const post = (text: string) =>
     check('POST', '/v1/backups', text, { 'Content-Type': 'application/json' }, cluster.controller);
   expect((await post(JSON.stringify(body))).status).toBe(403);

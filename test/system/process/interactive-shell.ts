@@ -12,14 +12,14 @@ export interface Terminal {
   environment: Record<string, string>;
 }
 
-export interface TypedCommands {
+export interface ShellResult {
   child: ChildProcess;
   /** `output` is stdout and stderr together. */
   ended: Promise<{ code: number | null; output: string; stdout: string }>;
 }
 
 /** Runs the commands until one fails. `npx kvorum` runs the CLI of this build. */
-export function typed({ shell, cwd, port, environment }: Terminal, commands: string): TypedCommands {
+export function runInShell({ shell, cwd, port, environment }: Terminal, commands: string): ShellResult {
   const here = commands.replaceAll(
     /(?:localhost|127\.0\.0\.1):740(\d)/g,
     (_, process) => `127.0.0.1:${port + Number(process)}`,
@@ -35,7 +35,7 @@ export function typed({ shell, cwd, port, environment }: Terminal, commands: str
   // Commands that the documentation runs for several seconds are stopped after half a second.
   const timeout = 'timeout() { shift; command timeout 0.5 "$@" || [ $? -eq 124 ]; }';
   child.stdin.end(`${npx}\n${timeout}\nset -e\n${here}\nexit 0\n`);
-  const ended: TypedCommands['ended'] = new Promise((resolve, reject) => {
+  const ended: ShellResult['ended'] = new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code) => resolve({ code, output, stdout }));
   });

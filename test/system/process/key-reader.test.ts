@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { KeyReaderTask } from '../../../backup/read/key-source.js';
 import { KeyReader } from '../../../node/backup/restore/key-reader.js';
-import { newFolder, removeFolder } from '../../integration/storage/temp-directory.js';
+import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
 import { eventually } from './cluster.js';
 
@@ -15,18 +15,18 @@ let task: KeyReaderTask;
 let reader: KeyReader;
 
 beforeEach(() => {
-  [target, workDirectory] = [newFolder(), newFolder()];
+  [target, workDirectory] = [createTempDirectory(), createTempDirectory()];
   recorded = unpackFixture('backup-0.2.0.tar.gz', target);
   task = { target, store: '', backup: '', atMs: null, prefix: '', skipPartitions: 0, workDirectory };
   reader = new KeyReader();
 });
 afterEach(async () => {
   reader.end();
-  await workFolderEmptied();
-  for (const folder of [target, workDirectory]) removeFolder(folder);
+  await workDirectoryEmptied();
+  for (const directory of [target, workDirectory]) removeTempDirectory(directory);
 });
 
-function workFolderEmptied(): Promise<boolean> {
+function workDirectoryEmptied(): Promise<boolean> {
   return eventually('the cleanup', () =>
     Promise.resolve(readdirSync(workDirectory).length === 0 || undefined),
   );
@@ -51,7 +51,7 @@ it('fails a pending request and deletes its temporary files when it is stopped',
   const pending = reader.next();
   reader.end();
   await expect(pending).rejects.toMatchObject({ name: 'KeyReaderError', isTransient: true });
-  expect(await workFolderEmptied()).toBe(true);
+  expect(await workDirectoryEmptied()).toBe(true);
 });
 
 it('reports a permanent failure if the target does not exist', async () => {

@@ -28,7 +28,7 @@ it('hands over its primaries while its files are locked, and recovers without a 
   const primariesOfFirst = async () => (await running.status()).workers[0]?.primaries ?? 0;
   await underLoad({ recorder, urls, keys }, async () => {
     const shells = ['log.db', 'table.db'].map(
-      (file) => new Database(path.join(running.folder, 'worker-1', file)),
+      (file) => new Database(path.join(running.directory, 'worker-1', file)),
     );
     for (const shell of shells) shell.exec('BEGIN IMMEDIATE');
     await eventually('others lead all of it', async () => (await primariesOfFirst()) === 0 || undefined);
@@ -38,6 +38,6 @@ it('hands over its primaries while its files are locked, and recovers without a 
     await eventually('it leads again', async () => (await primariesOfFirst()) > 0 || undefined);
   });
   expect(await running.pids()).toEqual(pids);
-  const log = readFileSync(path.join(running.folder, 'logs', 'worker-1.log'), 'utf8');
+  const log = readFileSync(path.join(running.directory, 'logs', 'worker-1.log'), 'utf8');
   expect(log).toContain('a database file is locked by another process');
 });

@@ -13,11 +13,11 @@ import { testKeyText } from '../../support/cluster-keys.js';
 export const currentBuild = path.resolve(import.meta.dirname, '../../..');
 const peerDistance = 10;
 
-export class LoneProcesses {
-  readonly folder = mkdtempSync(path.join(tmpdir(), 'kvorum-lone-'));
+export class ManualCluster {
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-lone-'));
   /** The compiled release from which the next process is started. */
   build = currentBuild;
-  private readonly keyFile = path.join(this.folder, 'cluster.key');
+  private readonly keyFile = path.join(this.directory, 'cluster.key');
   private readonly running = new Map<string, ChildProcess>();
 
   private constructor(
@@ -28,8 +28,8 @@ export class LoneProcesses {
     writeFileSync(this.keyFile, testKeyText, { mode: 0o600 });
   }
 
-  static async create(workers: number, clusterId = 'lone'): Promise<LoneProcesses> {
-    return new LoneProcesses(await freePorts(2 * peerDistance), workers, clusterId);
+  static async create(workers: number, clusterId = 'lone'): Promise<ManualCluster> {
+    return new ManualCluster(await freePorts(2 * peerDistance), workers, clusterId);
   }
 
   /** Returns the worker's client port. */
@@ -60,7 +60,7 @@ export class LoneProcesses {
   }
 
   private start(name: string, program: string, settings: string[]): void {
-    const log = openSync(path.join(this.folder, `${name}.log`), 'a');
+    const log = openSync(path.join(this.directory, `${name}.log`), 'a');
     // `--home` is the name of `--deployment-id` that release 0.2.0 also accepts.
     const shared = ['--data-dir', this.of(name), '--cluster-id', this.clusterId, '--home', 'here'];
     const command = [
@@ -74,11 +74,11 @@ export class LoneProcesses {
   }
 
   of(name: string): string {
-    return path.join(this.folder, name);
+    return path.join(this.directory, name);
   }
 
   logOf(name: string): string {
-    return readFileSync(path.join(this.folder, `${name}.log`), 'utf8');
+    return readFileSync(path.join(this.directory, `${name}.log`), 'utf8');
   }
 
   async kill(name: string): Promise<void> {
@@ -135,6 +135,6 @@ export class LoneProcesses {
 
   async stop(): Promise<void> {
     for (const name of this.running.keys()) await this.kill(name);
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }

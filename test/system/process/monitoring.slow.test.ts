@@ -90,8 +90,8 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     });
     for (const url of [cluster.controller, cluster.workerUrl(0)]) {
       const text = await (await fetch(`${url}/metrics`)).text();
-      const said = execFileSync('promtool', ['check', 'metrics'], { input: text, encoding: 'utf8' });
-      expect(said).toBe('');
+      const output = execFileSync('promtool', ['check', 'metrics'], { input: text, encoding: 'utf8' });
+      expect(output).toBe('');
     }
   });
 
@@ -202,9 +202,9 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     await prometheus.clears('KvorumHighWriteLatency');
     const backups = await Promise.all(['worker-2', 'worker-3', 'worker-4'].map((id) => cluster.pidOf(id)));
     const own = await keysOf('worker-1');
-    load.aimAt({ urls: [cluster.workerUrl(0)], keys: own });
+    load.setTargets({ urls: [cluster.workerUrl(0)], keys: own });
     let over = false;
-    const faltering = falter(backups, () => over);
+    const flapping = flap(backups, () => over);
     try {
       const slow = await prometheus.fires('KvorumHighWriteLatency');
       expect(slow.annotations.description).toMatch(
@@ -212,8 +212,8 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
       );
     } finally {
       over = true;
-      await faltering;
-      load.aimAt({ urls, keys });
+      await flapping;
+      load.setTargets({ urls, keys });
     }
     await prometheus.clears('KvorumHighWriteLatency');
   });
@@ -223,7 +223,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     const full = await prometheus.fires('KvorumDiskNearlyFull');
     expect(full.labels).toMatchObject({ instance: 'worker-1', component: 'worker' });
     expect(full.annotations.description).toMatch(/^(\d|1[0-4])(\.\d+)?% of it is left/);
-    disks.makeRoom('worker-1');
+    disks.freeSpace('worker-1');
     await prometheus.clears('KvorumDiskNearlyFull');
   });
 });
@@ -238,7 +238,7 @@ async function keysOf(worker: string): Promise<string[]> {
 }
 
 /** Pauses the processes most of the time, but never long enough for them to be declared dead. */
-async function falter(pids: readonly number[], over: () => boolean): Promise<void> {
+async function flap(pids: readonly number[], over: () => boolean): Promise<void> {
   while (!over()) {
     signal(pids, 'SIGSTOP');
     await sleep(1_000);

@@ -6,16 +6,16 @@ import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { createOldStore } from '../../integration/storage/older-schemas.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { eventually } from './cluster.js';
-import { currentBuild, LoneProcesses } from './manual-cluster.js';
+import { currentBuild, ManualCluster } from './manual-cluster.js';
 
 jest.setTimeout(120_000);
 
 const upgradePath = /predates data format 2.*Run release 0\.2\.0 until the data format is 2/;
 const killedStore = { schema: 3, ringFormat: 1, hasOwnerTables: true, isKilled: true };
-let processes: LoneProcesses;
+let processes: ManualCluster;
 
 beforeEach(async () => {
-  processes = await LoneProcesses.create(1, 'c');
+  processes = await ManualCluster.create(1, 'c');
 });
 afterEach(() => processes.stop());
 

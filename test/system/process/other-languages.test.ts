@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
-import type { Need } from '../../support/optional-dependencies.js';
+import type { Dependency } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 interface Language {
-  need: Need;
+  need: Dependency;
   /** Commands to run in the code's directory. The program's name is appended to the last one. */
   commands: string[][];
   /** Additional files to create, by name. */
@@ -37,7 +37,7 @@ const languages: Record<string, Language> = {
 jest.setTimeout(300_000);
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-languages-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-languages-'));
 let cluster: ProcessCluster;
 let urls: string[];
 
@@ -47,13 +47,13 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   await cluster.stop();
 });
 
 describe.each(Object.entries(languages))('the documented code for %s', (name, language) => {
   itWith(language.need)('runs, preserves binary values, and survives a worker failure', async () => {
-    const place = path.join(folder, name);
+    const place = path.join(directory, name);
     mkdirSync(place);
     writeFiles(name, place, language);
     const [greeting, check] = language.programs;
@@ -98,12 +98,12 @@ function writeFiles(name: string, place: string, { files = {} }: Language): void
 
 /** Runs a program and returns its output. Calls `whenReady` when it prints "ready", and waits for both. */
 async function run(
-  [program = '', ...words]: readonly string[],
+  [program = '', ...args]: readonly string[],
   cwd: string,
   whenReady: () => Promise<void> = () => Promise.resolve(),
 ): Promise<string> {
   const env = { ...process.env, KVORUM_URL: urls.join(',') };
-  const child = spawn(program, words, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   let ready: Promise<void> | undefined;
   for (const stream of [child.stdout, child.stderr])

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { readRepositoryFile, repositoryRoot, shellBlocks } from '../../support/code-blocks.js';
-import { isHere } from '../../support/optional-dependencies.js';
+import { isAvailable } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { ProcessCluster } from './cluster.js';
-import { typed } from './interactive-shell.js';
+import { runInShell } from './interactive-shell.js';
 
 /** docs/reference/cli.md is covered by `test/system/cli`, and docs/how-to/backup.md by `backup-procedures`. */
 const documents = [
@@ -32,7 +32,7 @@ const elsewhere = /\b(?:npm|kubectl|helm|docker|prometheus|promtool)\b|localhost
 /** Matches unexpected API errors, which curl prints without failing. */
 const unexpected = /urn:kvorum:error:(?!precondition-failed|key-not-found|out-of-bounds)/;
 
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-pasted-'));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-pasted-'));
 let cluster: ProcessCluster;
 
 jest.setTimeout(300_000);
@@ -42,26 +42,28 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   await cluster.stop();
 });
 
 describe.each(documents)('the commands in %s.md', (document) => {
   const blocks = shellBlocks(readRepositoryFile(`${document}.md`))
     .filter(({ commands }) => !elsewhere.test(commands))
-    .filter(({ commands }) => !commands.includes('sqlite3') || isHere('sqlite3'));
+    .filter(({ commands }) => !commands.includes('sqlite3') || isAvailable('sqlite3'));
 
   for (const shell of ['bash', 'zsh'] as const) {
     itWith(shell, 'curl')(`can be pasted into ${shell}`, async () => {
       expect(blocks.length).toBeGreaterThan(0);
-      const place = path.join(folder, `${shell}-${path.basename(document)}`);
+      const place = path.join(directory, `${shell}-${path.basename(document)}`);
       mkdirSync(place);
-      symlinkSync(cluster.folder, path.join(place, 'kvorum-data'));
+      symlinkSync(cluster.directory, path.join(place, 'kvorum-data'));
       symlinkSync(path.join(repositoryRoot, 'dist'), path.join(place, 'dist'));
       const environment = { KVORUM_URL: cluster.workerUrl(0) };
       for (const { line, commands } of blocks) {
-        const { code, output } = await typed({ shell, cwd: place, port: cluster.port, environment }, commands)
-          .ended;
+        const { code, output } = await runInShell(
+          { shell, cwd: place, port: cluster.port, environment },
+          commands,
+        ).ended;
         const isFine = code === 0 && !unexpected.test(output);
         expect(isFine ? 'fine' : `line ${line}: code ${code}\n${output}`).toBe('fine');
       }

@@ -14,8 +14,8 @@ export function peerPorts({ port }: ProcessCluster): number[] {
   return [1, 2, 3].map((number) => base + number);
 }
 
-export function keyFileOf({ folder }: ProcessCluster): string {
-  return path.join(folder, 'cluster.key');
+export function keyFileOf({ directory }: ProcessCluster): string {
+  return path.join(directory, 'cluster.key');
 }
 
 /** Runs the attacks and returns their summary. `environment` can give the attacker the cluster key. */
@@ -23,7 +23,7 @@ export async function attack(
   cluster: ProcessCluster,
   environment: Record<string, string> = {},
 ): Promise<{ spoke: number; answered: number }> {
-  const note = await readFile(path.join(cluster.folder, 'cluster.json'), 'utf8');
+  const note = await readFile(path.join(cluster.directory, 'cluster.json'), 'utf8');
   const { clusterId } = JSON.parse(note) as { clusterId: string };
   const addresses = peerPorts(cluster).map((port) => `127.0.0.1:${port}`);
   const command = [program, clusterId, cluster.workerUrl(0), ...addresses];

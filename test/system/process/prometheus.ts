@@ -30,18 +30,18 @@ export class RunningPrometheus {
   private output = '';
 
   private constructor(
-    private readonly folder: string,
+    private readonly directory: string,
     private readonly port: number,
   ) {}
 
   /** Starts Prometheus with `rules`. It scrapes the cluster at `clusterPort` every second. */
   static async start(clusterPort: number, workers: number, rules: RulesFile): Promise<RunningPrometheus> {
     const port = await freePorts(1);
-    const folder = await mkdtemp(path.join(tmpdir(), 'kvorum-prometheus-'));
-    const running = new RunningPrometheus(folder, port);
+    const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-prometheus-'));
+    const running = new RunningPrometheus(directory, port);
     const cluster = { port: clusterPort, workers, interval: '1s', rulesFile: 'alerts.yaml' };
-    await writeFile(path.join(folder, 'prometheus.yaml'), localConfiguration(cluster));
-    await writeFile(path.join(folder, 'alerts.yaml'), formatRulesYaml(rules));
+    await writeFile(path.join(directory, 'prometheus.yaml'), localConfiguration(cluster));
+    await writeFile(path.join(directory, 'alerts.yaml'), formatRulesYaml(rules));
     await running.launch();
     return running;
   }
@@ -50,8 +50,8 @@ export class RunningPrometheus {
     const child = spawn(
       'prometheus',
       [
-        `--config.file=${path.join(this.folder, 'prometheus.yaml')}`,
-        `--storage.tsdb.path=${path.join(this.folder, 'data')}`,
+        `--config.file=${path.join(this.directory, 'prometheus.yaml')}`,
+        `--storage.tsdb.path=${path.join(this.directory, 'data')}`,
         `--web.listen-address=127.0.0.1:${this.port}`,
         '--log.level=warn',
       ],
@@ -70,8 +70,8 @@ export class RunningPrometheus {
 
   /** Runs an instant query. NaN values are omitted, because a dashboard does not display them. */
   async query(expression: string): Promise<Sample[]> {
-    const answer = await this.ask(`/api/v1/query?query=${encodeURIComponent(expression)}`);
-    const { result } = answer as { result: { metric: Record<string, string>; value: [number, string] }[] };
+    const response = await this.request(`/api/v1/query?query=${encodeURIComponent(expression)}`);
+    const { result } = response as { result: { metric: Record<string, string>; value: [number, string] }[] };
     return result
       .map(({ metric, value }) => ({ labels: metric, value: Number(value[1]) }))
       .filter(({ value }) => !Number.isNaN(value));
@@ -79,7 +79,7 @@ export class RunningPrometheus {
 
   /** Returns the rules that failed to evaluate or have not been evaluated yet. */
   async unhealthyRules(): Promise<string[]> {
-    const { groups } = (await this.ask('/api/v1/rules')) as {
+    const { groups } = (await this.request('/api/v1/rules')) as {
       groups: { rules: { name: string; health: string }[] }[];
     };
     return groups
@@ -89,7 +89,7 @@ export class RunningPrometheus {
   }
 
   async firing(): Promise<FiringAlert[]> {
-    const { alerts } = (await this.ask('/api/v1/alerts')) as {
+    const { alerts } = (await this.request('/api/v1/alerts')) as {
       alerts: { state: string; labels: Record<string, string>; annotations: Record<string, string> }[];
     };
     return alerts
@@ -119,17 +119,18 @@ export class RunningPrometheus {
     );
   }
 
-  private async ask(address: string): Promise<unknown> {
+  private async request(address: string): Promise<unknown> {
     const reply = await fetch(`http://127.0.0.1:${this.port}${address}`, {
       signal: AbortSignal.timeout(10_000),
     });
-    const answer = (await reply.json()) as Answer;
-    if (answer.status !== 'success') throw new Error(`${decodeURIComponent(address)}: ${answer.error ?? ''}`);
-    return answer.data;
+    const response = (await reply.json()) as Answer;
+    if (response.status !== 'success')
+      throw new Error(`${decodeURIComponent(address)}: ${response.error ?? ''}`);
+    return response.data;
   }
 
   async stop(): Promise<void> {
     this.child?.kill('SIGKILL');
-    await rm(this.folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+    await rm(this.directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   }
 }

@@ -42,16 +42,16 @@ itWith('small disks')(
       disks.lose('worker-3', 'log.db');
       return Promise.resolve(true);
     });
-    const isPutAside = () => disks.files('worker-3').has('table.db.disowned-1');
-    await eventually('the local store is quarantined', () => Promise.resolve(isPutAside() || undefined));
+    const isQuarantined = () => disks.files('worker-3').has('table.db.disowned-1');
+    await eventually('the local store is quarantined', () => Promise.resolve(isQuarantined() || undefined));
     // Long enough for the controller and the workers to check it several times.
     await sleep(3_000);
-    expect(isPutAside()).toBe(true);
+    expect(isQuarantined()).toBe(true);
     process.kill(other, 'SIGCONT');
 
-    await running.backAfter('worker-3', lossy);
+    await running.waitForRestart('worker-3', lossy);
     await running.fullyReplicated();
-    expect(isPutAside()).toBe(false);
+    expect(isQuarantined()).toBe(false);
     const filled = disks.files('worker-3');
     expect(tableBytes() + (filled.get('table.db-wal') ?? 0)).toBeGreaterThan(diskBytes / 2);
     for (const key of ['key-0', `key-${keys - 1}`]) {

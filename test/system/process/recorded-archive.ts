@@ -33,10 +33,10 @@ export interface RecordedArchive {
 export const latestData = { 'data/first': '1', 'data/page': 'last', 'data/second': '2' };
 
 /** Runs a one-worker cluster that archives into `folder`, and returns it while it is still running. */
-export async function startArchiving(folder: string, ...options: string[]): Promise<ProcessCluster> {
+export async function startArchiving(directory: string, ...options: string[]): Promise<ProcessCluster> {
   const archiving = [
     '--backup-target',
-    folder,
+    directory,
     '--log-archive-interval',
     '1s',
     '--backup-schedule',
@@ -91,9 +91,9 @@ async function backUp(cluster: ProcessCluster): Promise<void> {
   }
 }
 
-export async function recordArchive(folder: string, ...options: string[]): Promise<RecordedArchive> {
-  const cluster = await startArchiving(folder, ...options);
-  const target = new DirectoryTarget(folder);
+export async function recordArchive(directory: string, ...options: string[]): Promise<RecordedArchive> {
+  const cluster = await startArchiving(directory, ...options);
+  const target = new DirectoryTarget(directory);
   const [base] = await listBackups(target);
   const step = async (changes: Record<string, string | null>) => {
     for (const [key, value] of Object.entries(changes)) await write(cluster, key, value);
@@ -112,32 +112,32 @@ export async function recordArchive(folder: string, ...options: string[]): Promi
   // Depending on timing, the schedule takes another backup at startup.
   for (const backup of (await listBackups(target)).slice(1))
     if (backup.directory !== base?.directory)
-      rmSync(path.join(folder, backup.directory), { recursive: true });
-  return describeArchive(folder);
+      rmSync(path.join(directory, backup.directory), { recursive: true });
+  return describeArchive(directory);
 }
 
-async function describeArchive(folder: string): Promise<RecordedArchive> {
-  const target = new DirectoryTarget(folder);
+async function describeArchive(directory: string): Promise<RecordedArchive> {
+  const target = new DirectoryTarget(directory);
   const [newer, older] = await listBackups(target);
   if (newer === undefined || older === undefined) throw new Error('the archive has fewer than two backups');
   const timeline = path.dirname(path.dirname(newer.directory));
-  const marks = (await listRestorePoints(target, timeline)).map((mark, index, all) => ({
-    ...mark,
+  const restorePoints = (await listRestorePoints(target, timeline)).map((restorePoint, index, all) => ({
+    ...restorePoint,
     previousMs: all[index - 1]?.wallMs ?? 0,
-    segment: parseRestorePoint(readFileSync(path.join(folder, mark.name), 'utf8')).files[0]?.name,
+    segment: parseRestorePoint(readFileSync(path.join(directory, restorePoint.name), 'utf8')).files[0]?.name,
   }));
-  const withSegment = marks.filter(({ segment }) => segment !== undefined);
+  const withSegment = restorePoints.filter(({ segment }) => segment !== undefined);
   const early = withSegment.find(({ wallMs }) => wallMs > (older.manifest.mark?.wallMs ?? 0));
-  const [late, newest] = [withSegment.at(-2), marks.at(-1)];
-  if (early === undefined || late === undefined || newest === undefined) throw new Error('marks are missing');
+  const [late, latest] = [withSegment.at(-2), restorePoints.at(-1)];
+  if (early === undefined || late === undefined || latest === undefined) throw new Error('marks are missing');
   const fileOf = ({ directory: own, manifest }: typeof newer, kind: string) => {
     const file = manifest.files.find((one) => one.kind === kind);
     if (file === undefined) throw new Error(`${own} has no ${kind} file`);
     return `${own}/${file.name}`;
   };
-  const bypassed = (name: string) => ({ name, intactMs: newest.wallMs });
+  const bypassed = (name: string) => ({ name, intactMs: latest.wallMs });
   return {
-    ...{ folder, timeline, clusterId: newer.manifest.clusterId, latestMs: newest.wallMs },
+    ...{ folder: directory, timeline, clusterId: newer.manifest.clusterId, latestMs: latest.wallMs },
     backups: { older: older.manifest.id, newer: newer.manifest.id },
     files: {
       manifest: bypassed(`${newer.directory}/manifest.json`),
@@ -145,7 +145,7 @@ async function describeArchive(folder: string): Promise<RecordedArchive> {
       tail: bypassed(fileOf(newer, 'tail')),
       'log segment': { name: `${timeline}/log/${late.segment ?? ''}`, intactMs: late.previousMs },
       mark: { name: late.name, intactMs: late.previousMs },
-      'newest mark': { name: newest.name, intactMs: newest.previousMs },
+      'newest mark': { name: latest.name, intactMs: latest.previousMs },
       'older manifest': bypassed(`${older.directory}/manifest.json`),
       'older partition file': bypassed(fileOf(older, 'partition')),
       'older log segment': bypassed(`${timeline}/log/${early.segment ?? ''}`),
@@ -156,25 +156,25 @@ async function describeArchive(folder: string): Promise<RecordedArchive> {
 }
 
 /** Copies a directory into a new directory in `parent`. */
-export function copyOf(folder: string, parent: string): string {
+export function copyOf(directory: string, parent: string): string {
   const copy = mkdtempSync(path.join(parent, 'copy-'));
-  cpSync(folder, copy, { recursive: true });
+  cpSync(directory, copy, { recursive: true });
   return copy;
 }
 
-export function filesIn(folder: string): string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' });
+export function filesIn(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' });
 }
 
 /** Reads the keys under `data/` as a full restore does. */
 export async function restoredData(
-  folder: string,
-  wanted: Partial<RecoveryTarget>,
+  directory: string,
+  desired: Partial<RecoveryTarget>,
   workDirectory: string,
 ): Promise<Record<string, string>> {
   const store = await openPointInTime(
-    await openTarget({ folder }),
-    { store: '', backup: '', ...wanted },
+    await openTarget({ folder: directory }),
+    { store: '', backup: '', ...desired },
     workDirectory,
   );
   const rows: [string, string][] = [];

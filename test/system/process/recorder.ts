@@ -86,9 +86,9 @@ export class Recorder {
     }
   }
 
-  private call(id: number, key: string, invokedAt: number, unanswered: boolean) {
+  private call(id: number, key: string, invokedAt: number, timedOut: boolean) {
     const partition = partitionOf(Buffer.from(key), this.partitionCount);
-    return { id, key, partition, invokedAt, returnedAt: unanswered ? Infinity : performance.now() };
+    return { id, key, partition, invokedAt, returnedAt: timedOut ? Infinity : performance.now() };
   }
 }
 

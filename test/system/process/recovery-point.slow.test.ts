@@ -13,7 +13,7 @@ jest.setTimeout(300_000);
 
 const withinMs = 120_000;
 let cluster: ProcessCluster;
-let folder: string;
+let directory: string;
 let target: string;
 let identities: string[] = [];
 
@@ -23,13 +23,13 @@ const optionsFor = (every: string, ...more: string[]) => [
 ];
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'kvorum-recovery-point-'));
-  target = path.join(folder, 'target');
+  directory = await mkdtemp(path.join(tmpdir(), 'kvorum-recovery-point-'));
+  target = path.join(directory, 'target');
   cluster = await ProcessCluster.start(optionsFor('1s'));
 });
 afterAll(async () => {
   await cluster.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 async function put(key: string): Promise<boolean> {
@@ -41,7 +41,7 @@ async function put(key: string): Promise<boolean> {
 /** Returns the keys at the latest restore point. */
 async function restoredKeys(): Promise<string[]> {
   const keyed = new EncryptedTarget(new DirectoryTarget(target), { recipients: [], identities });
-  const store = await openPointInTime(keyed, { store: '', backup: '' }, path.join(folder, 'work'));
+  const store = await openPointInTime(keyed, { store: '', backup: '' }, path.join(directory, 'work'));
   try {
     const keys: string[] = [];
     for (const partition of [0, 1]) {
@@ -109,7 +109,7 @@ it('takes a new base backup when the target is emptied', async () => {
   await cluster.launch(optionsFor('1s'));
   expect(await put('before-loss')).toBe(true);
   await becomesRestorable('before-loss');
-  await rename(target, path.join(folder, 'unmounted'));
+  await rename(target, path.join(directory, 'unmounted'));
   expect(await put('after-loss')).toBe(true);
   await becomesRestorable('before-loss', 'after-loss');
 });

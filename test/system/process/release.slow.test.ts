@@ -9,30 +9,30 @@ import { ProcessCluster } from './cluster.js';
 jest.setTimeout(300_000);
 
 const root = path.resolve(import.meta.dirname, '../../../..');
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-release-'));
-const built = path.join(folder, 'built');
-const home = path.join(folder, 'home');
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-release-'));
+const built = path.join(directory, 'built');
+const home = path.join(directory, 'home');
 let output = '';
 let cluster: ProcessCluster;
 
 beforeAll(async () => {
   cluster = await ProcessCluster.start(['--partitions', '8']);
   // Stubs out docker and podman: an image build takes minutes, and other tests cover it.
-  const programs = path.join(folder, 'programs');
+  const programs = path.join(directory, 'programs');
   mkdirSync(programs);
   for (const name of ['docker', 'podman']) {
     writeFileSync(path.join(programs, name), '#!/bin/sh\nexit 1\n');
     chmodSync(path.join(programs, name), 0o755);
   }
   const env = { ...process.env, PATH: `${programs}:${process.env.PATH ?? ''}` };
-  const words = [path.join(root, 'tools/scripts/release.mjs'), '--dry-run', '--into', built];
-  output = execFileSync(process.execPath, words, { cwd: folder, env, encoding: 'utf8' });
+  const args = [path.join(root, 'tools/scripts/release.mjs'), '--dry-run', '--into', built];
+  output = execFileSync(process.execPath, args, { cwd: directory, env, encoding: 'utf8' });
   mkdirSync(home);
   writeFileSync(path.join(home, 'package.json'), '{ "private": true, "type": "module" }\n');
 });
 
 afterAll(async () => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   await cluster.stop();
 });
 
@@ -42,9 +42,9 @@ function fileLike(pattern: RegExp): string {
 }
 
 /** Runs a command in a directory outside the checkout. */
-function typed(program: string, ...words: string[]) {
+function typed(program: string, ...args: string[]) {
   const env = { ...process.env, KVORUM_URL: cluster.workerUrl(0) };
-  return spawnSync(program, words, { cwd: home, env, encoding: 'utf8' });
+  return spawnSync(program, args, { cwd: home, env, encoding: 'utf8' });
 }
 
 it('a dry run reports what it skipped and what it would publish', () => {
@@ -65,8 +65,8 @@ it('the checksums match the files', () => {
 });
 
 it('npx runs the CLI without a checkout', () => {
-  const npx = (...words: string[]) =>
-    typed('npx', '--yes', '--offline', `--package=${fileLike(/^kvorum-cli/)}`, '--', 'kvorum', ...words);
+  const npx = (...args: string[]) =>
+    typed('npx', '--yes', '--offline', `--package=${fileLike(/^kvorum-cli/)}`, '--', 'kvorum', ...args);
   expect(npx('put', 'greeting', 'hello')).toMatchObject({ status: 0 });
   expect(npx('get', 'greeting')).toMatchObject({ status: 0, stdout: 'hello' });
   expect(npx('get', 'nothing').status).toBe(1);

@@ -11,28 +11,28 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
-import { CutWitness, epochOf } from './consistent-cut-workload.js';
-import { pair } from '../../support/age-key-pair.js';
+import { ConsistentCutWorkload, epochOf } from './consistent-cut-workload.js';
+import { testKeyPair } from '../../support/age-key-pair.js';
 
 jest.setTimeout(400_000);
 
 const programs = path.resolve(import.meta.dirname, '../../..');
-const shape = ['--workers', '4', '--partitions', '16', '--backup-recipients', pair.recipient];
-let folder = '';
+const shape = ['--workers', '4', '--partitions', '16', '--backup-recipients', testKeyPair.recipient];
+let directory = '';
 const started: ProcessCluster[] = [];
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'kvorum-restore-'));
-  await writeFile(path.join(folder, 'key.txt'), pair.identity);
+  directory = await mkdtemp(path.join(tmpdir(), 'kvorum-restore-'));
+  await writeFile(path.join(directory, 'key.txt'), testKeyPair.identity);
 });
 afterEach(async () => {
   Reflect.deleteProperty(process.env, decryptionKeyVariable);
   for (const cluster of started.splice(0)) await cluster.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 /** Runs a program and returns its exit code and combined output. */
-function run(program: string, ...options: string[]): Promise<{ code: number | null; said: string }> {
+function run(program: string, ...options: string[]): Promise<{ code: number | null; output: string }> {
   return runUntil(null, program, ...options);
 }
 
@@ -41,17 +41,17 @@ function runUntil(
   word: RegExp | null,
   program: string,
   ...options: string[]
-): Promise<{ code: number | null; said: string }> {
+): Promise<{ code: number | null; output: string }> {
   // Passed explicitly, because Jest gives each test file its own copy of `process.env`.
   const { env } = process;
   const child = spawn(process.execPath, [path.join(programs, program), ...options], { stdio: 'pipe', env });
-  let said = '';
-  const hear = (text: unknown) => {
-    said += String(text);
-    if (word?.test(said) === true) child.kill('SIGKILL');
+  let output = '';
+  const append = (text: unknown) => {
+    output += String(text);
+    if (word?.test(output) === true) child.kill('SIGKILL');
   };
-  for (const output of [child.stdout, child.stderr]) output.on('data', hear);
-  return new Promise((resolve) => child.once('close', (code) => resolve({ code, said })));
+  for (const output of [child.stdout, child.stderr]) output.on('data', append);
+  return new Promise((resolve) => child.once('close', (code) => resolve({ code, output })));
 }
 
 async function start(fill?: (data: string) => Promise<void>, ...options: string[]): Promise<ProcessCluster> {
@@ -61,17 +61,17 @@ async function start(fill?: (data: string) => Promise<void>, ...options: string[
 }
 
 const backup = (cluster: ProcessCluster) =>
-  run('cli/main.js', 'backup', '--to', path.join(folder, 'backups'), '--controller', cluster.controller);
+  run('cli/main.js', 'backup', '--to', path.join(directory, 'backups'), '--controller', cluster.controller);
 
 /** Restores the backup with a command that is killed three times and rerun, then starts the cluster. */
 async function restored(): Promise<ProcessCluster> {
   return start(async (data) => {
-    const key = ['--backup-identity', path.join(folder, 'key.txt')];
-    const from = ['--from', path.join(folder, 'backups'), '--data-dir', data, '--workers', '4', ...key];
+    const key = ['--backup-identity', path.join(directory, 'key.txt')];
+    const from = ['--from', path.join(directory, 'backups'), '--data-dir', data, '--workers', '4', ...key];
     for (const word of [/locate the backup/, /to load/, /majority/])
       expect(await runUntil(word, 'cli/local/restore.js', ...from)).toMatchObject({ code: null });
-    const { code, said } = await run('cli/local/restore.js', ...from);
-    expect([code, said]).toEqual([0, expect.stringContaining('holds the store')]);
+    const { code, output } = await run('cli/local/restore.js', ...from);
+    expect([code, output]).toEqual([0, expect.stringContaining('holds the store')]);
   });
 }
 
@@ -90,38 +90,38 @@ describe('restore after total cluster loss', () => {
     await put(url, 'repeated', 'first', once);
     await put(url, 'repeated', 'second');
     await put(url, 'ending?ttl=20', 'for a while');
-    const witness = new CutWitness(urls);
-    witness.start();
+    const workload = new ConsistentCutWorkload(urls);
+    workload.start();
     await sleep(2_000);
-    const begunAt = performance.now();
-    const made = await backup(lost);
+    const startedAt = performance.now();
+    const created = await backup(lost);
     const endedAt = performance.now();
     await sleep(1_000);
-    await witness.stop();
-    expect(made).toMatchObject({ code: 0 });
+    await workload.stop();
+    expect(created).toMatchObject({ code: 0 });
     const watched = await fetch(`${url}/v1/watch?prefix=client&wait=0`);
     const { cursor } = (await watched.json()) as { cursor: string };
     const before = await fetch(`${url}/v1/kv/repeated`);
     await before.arrayBuffer();
     await lost.stop();
-    const test = ['verify', path.join(folder, 'backups'), '--restore'];
-    const tried = await run('cli/main.js', ...test, '--backup-identity', path.join(folder, 'key.txt'));
-    expect([tried.code, tried.said]).toEqual([0, expect.stringContaining('can be restored')]);
+    const test = ['verify', path.join(directory, 'backups'), '--restore'];
+    const tried = await run('cli/main.js', ...test, '--backup-identity', path.join(directory, 'key.txt'));
+    expect([tried.code, tried.output]).toEqual([0, expect.stringContaining('can be restored')]);
     const locked = await run('cli/main.js', ...test);
-    expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('not restored')]);
+    expect([locked.code, locked.output]).toEqual([1, expect.stringContaining('not restored')]);
 
     const cluster = await restored();
     const found = new Map<string, string | null>();
-    for (const key of witness.keys) {
+    for (const key of workload.keys) {
       const reply = await fetch(`${cluster.workerUrl(found.size % 4)}/v1/kv/${key}`);
       const value = await reply.text();
       expect([200, 404]).toContain(reply.status);
       found.set(key, reply.status === 200 ? value : null);
-      if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(witness.highestEpoch);
+      if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(workload.highestEpoch);
     }
-    expect(witness.count).toBeGreaterThan(200);
+    expect(workload.count).toBeGreaterThan(200);
     expect([...found.values()].filter((value) => value !== null).length).toBeGreaterThan(20);
-    expect(witness.judge(found, begunAt, endedAt)).toBeUndefined();
+    expect(workload.check(found, startedAt, endedAt)).toBeUndefined();
 
     const next = cluster.workerUrl(1);
     await put(next, 'repeated', 'first', once);
@@ -136,7 +136,7 @@ describe('restore after total cluster loss', () => {
   });
 
   it('restores any point in time from a backup and the log archive', async () => {
-    const to = path.join(folder, 'backups');
+    const to = path.join(directory, 'backups');
     const lost = await start(undefined, '--backup-target', to, '--log-archive-interval', '1s');
     const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
     const [url = ''] = urls;
@@ -153,37 +153,37 @@ describe('restore after total cluster loss', () => {
       const { recent } = (await reply.json()) as { recent: { phase: string }[] };
       return recent.some(({ phase }) => phase === 'Completed') ? true : undefined;
     });
-    const witness = new CutWitness(urls);
-    witness.start();
+    const workload = new ConsistentCutWorkload(urls);
+    workload.start();
     await put(url, 'page', 'right');
     await markedAfter(Date.now());
     const before = new Date().toISOString();
     await markedAfter(Date.now());
     await put(url, 'page', 'wrong');
     await sleep(1_000);
-    await witness.stop();
+    await workload.stop();
     const stoppedAt = performance.now();
     await markedAfter(Date.now());
     await lost.stop();
-    process.env[decryptionKeyVariable] = path.join(folder, 'key.txt');
+    process.env[decryptionKeyVariable] = path.join(directory, 'key.txt');
 
     const restore = (...more: string[]) =>
       start(async (data) => {
-        const words = ['--from', to, '--data-dir', data, '--workers', '4', ...more];
-        const { code, said } = await run('cli/local/restore.js', ...words);
-        expect([code, said]).toEqual([0, expect.stringContaining('holds the store')]);
+        const args = ['--from', to, '--data-dir', data, '--workers', '4', ...more];
+        const { code, output } = await run('cli/local/restore.js', ...args);
+        expect([code, output]).toEqual([0, expect.stringContaining('holds the store')]);
       });
-    const newest = await restore();
+    const latest = await restore();
     const found = new Map<string, string | null>();
-    for (const key of witness.keys) {
-      const reply = await fetch(`${newest.workerUrl(found.size % 4)}/v1/kv/${key}`);
+    for (const key of workload.keys) {
+      const reply = await fetch(`${latest.workerUrl(found.size % 4)}/v1/kv/${key}`);
       const value = await reply.text();
       found.set(key, reply.status === 200 ? value : null);
-      if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(witness.highestEpoch);
+      if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(workload.highestEpoch);
     }
-    expect(witness.judge(found, stoppedAt, Infinity)).toBeUndefined();
-    expect(await (await fetch(`${newest.workerUrl(0)}/v1/kv/page`)).text()).toBe('wrong');
-    await newest.stop();
+    expect(workload.check(found, stoppedAt, Infinity)).toBeUndefined();
+    expect(await (await fetch(`${latest.workerUrl(0)}/v1/kv/page`)).text()).toBe('wrong');
+    await latest.stop();
 
     const earlier = await restore('--at', before);
     expect(await (await fetch(`${earlier.workerUrl(0)}/v1/kv/page`)).text()).toBe('right');
@@ -196,15 +196,15 @@ describe('restore after total cluster loss', () => {
       '--endpoint',
       earlier.workerUrl(0),
     );
-    expect(history.said).toContain('5 bytes');
+    expect(history.output).toContain('5 bytes');
   });
 
   it('rejects a data directory that is in use by a cluster, and reports a missing backup', async () => {
     const cluster = await start();
-    const from = ['--from', path.join(folder, 'nothing')];
-    const refused = await run('cli/local/restore.js', ...from, '--data-dir', cluster.folder);
-    expect(refused).toMatchObject({ code: 2, said: expect.stringContaining('holds a store') });
-    const missing = await run('cli/local/restore.js', ...from, '--data-dir', path.join(folder, 'new'));
-    expect(missing).toMatchObject({ code: 1, said: expect.stringContaining('Nothing was restored') });
+    const from = ['--from', path.join(directory, 'nothing')];
+    const rejected = await run('cli/local/restore.js', ...from, '--data-dir', cluster.directory);
+    expect(rejected).toMatchObject({ code: 2, output: expect.stringContaining('holds a store') });
+    const missing = await run('cli/local/restore.js', ...from, '--data-dir', path.join(directory, 'new'));
+    expect(missing).toMatchObject({ code: 1, output: expect.stringContaining('Nothing was restored') });
   });
 });

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { buildBaseline } from '../../support/baseline-release.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { eventually } from './cluster.js';
-import { currentBuild, LoneProcesses } from './manual-cluster.js';
+import { currentBuild, ManualCluster } from './manual-cluster.js';
 
 jest.setTimeout(400_000);
 
@@ -12,7 +12,7 @@ const workers = [1, 2, 3];
 /** The ETag of every key that was written. */
 const versions = new Map<string, string | null>();
 const retriable = new Set<string>();
-let cluster: LoneProcesses;
+let cluster: ManualCluster;
 let baseline: string;
 
 function send(worker: number, target: string, init: RequestInit = {}): Promise<Response> {
@@ -71,7 +71,7 @@ async function restartController(): Promise<void> {
 
 describeWith('baseline release')('a cluster of release 0.2.0', () => {
   beforeAll(async () => {
-    cluster = await LoneProcesses.create(workers.length);
+    cluster = await ManualCluster.create(workers.length);
     mkdirSync(cluster.of('baseline'));
     cluster.build = baseline = buildBaseline(cluster.of('baseline'));
     for (const worker of workers) cluster.startWorker(worker);

@@ -19,7 +19,7 @@ import { unshareOptions } from '../../support/optional-dependencies.js';
 
 export class SmallDisks {
   private pid = 0;
-  private folder = '';
+  private directory = '';
 
   constructor(
     readonly workers: string[],
@@ -27,9 +27,9 @@ export class SmallDisks {
   ) {}
 
   /** Returns a command line that mounts the disks and then execs `command`. */
-  wrap(folder: string, command: string[]): string[] {
-    this.folder = folder;
-    const places = this.workers.map((worker) => path.join(folder, worker));
+  wrap(directory: string, command: string[]): string[] {
+    this.directory = directory;
+    const places = this.workers.map((worker) => path.join(directory, worker));
     for (const place of places) mkdirSync(place, { recursive: true });
     const script =
       'n=$1; size=$2; shift 2; while [ "$n" -gt 0 ]; do ' +
@@ -46,7 +46,7 @@ export class SmallDisks {
   }
 
   private place(worker: string): string {
-    return path.join(`/proc/${this.pid}/root`, this.folder, worker);
+    return path.join(`/proc/${this.pid}/root`, this.directory, worker);
   }
 
   /** Fills the worker's disk until only `leaveBytes` are free. The worker may be writing concurrently. */
@@ -80,7 +80,7 @@ export class SmallDisks {
     rmSync(path.join(this.place(worker), file));
   }
 
-  makeRoom(worker: string): void {
+  freeSpace(worker: string): void {
     const ballast = path.join(this.place(worker), 'ballast');
     if (!existsSync(ballast)) throw new Error(`${worker} was not filled`);
     rmSync(ballast);

@@ -49,7 +49,7 @@ function pidOf(worker: string): Promise<number> {
 async function restartGracefully(worker: string): Promise<void> {
   const pid = await pidOf(worker);
   process.kill(pid, 'SIGTERM');
-  await cluster.backAfter(worker, pid);
+  await cluster.waitForRestart(worker, pid);
 }
 
 /** Injects faults until `endsAt`, with a rolling restart halfway. Returns the number of kills. */
@@ -72,7 +72,7 @@ async function injectFaults(history: History, workers: string[], endsAt: number)
         const pids = await Promise.all(victims.map(pidOf));
         for (const pid of controller === undefined ? pids : [...pids, controller])
           process.kill(pid, 'SIGKILL');
-        await Promise.all(victims.map((worker, index) => cluster.backAfter(worker, pids[index] ?? 0)));
+        await Promise.all(victims.map((worker, index) => cluster.waitForRestart(worker, pids[index] ?? 0)));
       });
       kills += victims.length;
     } while (now() < time);

@@ -2,14 +2,14 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { sleep, type ClusterState } from './cluster.js';
-import { LoneProcesses } from './manual-cluster.js';
+import { ManualCluster } from './manual-cluster.js';
 
 jest.setTimeout(400_000);
 /** Shared by all tests. Each test injects faults and leaves the cluster fully replicated. */
-let running: LoneProcesses;
+let running: ManualCluster;
 
 beforeAll(async () => {
-  running = await LoneProcesses.create(3);
+  running = await ManualCluster.create(3);
   await startAll();
 });
 
@@ -18,10 +18,10 @@ afterAll(() => running.stop());
 async function startAll(): Promise<void> {
   running.startController();
   for (const number of [1, 2, 3]) running.startWorker(number);
-  await running.until('whole', isWhole);
+  await running.until('whole', isFullyReplicated);
 }
 
-const isWhole = ({ partitions }: ClusterState) =>
+const isFullyReplicated = ({ partitions }: ClusterState) =>
   partitions.total > 0 && partitions.fullyReplicated === partitions.total;
 const isServed = ({ partitions }: ClusterState) => partitions.total > 0 && partitions.withoutQuorum === 0;
 const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`);
@@ -55,7 +55,7 @@ it('loses no data when a volume is rolled back while the only other up-to-date r
   running.startWorker(1);
   await running.ended('worker-2');
   running.startWorker(2);
-  await running.until('whole again', isWhole);
+  await running.until('whole again', isFullyReplicated);
   expect(await readAll(2)).toEqual(keys.map(() => 'after the snapshot'));
   expect(readdirSync(running.of('worker-2')).some((name) => name.includes('disowned'))).toBe(true);
 });
@@ -75,7 +75,7 @@ it('keeps serving when a worker gets a volume from an earlier cluster of the sam
   await running.ended('worker-3');
   expect(running.logOf('worker-3')).toContain('left over from an earlier cluster');
   running.startWorker(3);
-  await running.until('whole again', isWhole);
+  await running.until('whole again', isFullyReplicated);
   expect(await readAll(3)).toEqual(keys.map(() => 'of the new cluster'));
 });
 
@@ -87,6 +87,6 @@ it('recovers automatically from the loss of the persisted ring and one worker’
   }
   running.startController();
   running.startWorker(2);
-  await running.until('whole again', isWhole);
+  await running.until('whole again', isFullyReplicated);
   expect(await readAll(2)).toEqual(keys.map(() => 'before the loss'));
 });

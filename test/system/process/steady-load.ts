@@ -17,7 +17,7 @@ export class SteadyLoad {
     this.loops = Array.from({ length: clients }, (_, index) => this.loop(index));
   }
 
-  aimAt(target: LoadTarget): void {
+  setTargets(target: LoadTarget): void {
     this.target = target;
   }
 

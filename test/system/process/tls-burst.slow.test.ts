@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
-const ca = () => path.join(cluster.folder, 'tls/ca.crt');
+const ca = () => path.join(cluster.directory, 'tls/ca.crt');
 
 it('keeps its primaries and serves reads during a burst of TLS handshakes', async () => {
   const key = await keyOf('worker-1');

@@ -13,41 +13,41 @@ jest.setTimeout(600_000);
 const dist = path.resolve(import.meta.dirname, '../../..');
 let cluster: ProcessCluster;
 let ca: string;
-let ask: (worker: number, target: string) => ReturnType<AgentFetch>;
+let request: (worker: number, target: string) => ReturnType<AgentFetch>;
 
 beforeAll(async () => {
   cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--no-restart', '--tls']);
-  ca = path.join(cluster.folder, 'tls/ca.crt');
+  ca = path.join(cluster.directory, 'tls/ca.crt');
   const fetch = fetchWithCa(ca);
   const rest = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
-  ask = (worker, target) => fetch(url(worker) + target, { ...rest, signal: AbortSignal.timeout(20_000) });
+  request = (worker, target) => fetch(url(worker) + target, { ...rest, signal: AbortSignal.timeout(20_000) });
 });
 afterAll(() => cluster.stop());
 
 const url = (worker: number) => cluster.workerUrl(worker).replace('http:', 'https:');
 
-function run(words: string[], environment: Record<string, string>) {
+function run(args: string[], environment: Record<string, string>) {
   const env = { ...process.env, KVORUM_TOKEN: '', KVORUM_URL: url(0), ...environment };
-  return spawnSync(process.execPath, words, { env, encoding: 'utf8' });
+  return spawnSync(process.execPath, args, { env, encoding: 'utf8' });
 }
 
 it('serves the CLI and clients that trust its CA, and rejects plaintext', async () => {
   const command = path.join(dist, 'cli/main.js');
   expect(run([command, 'put', 'greeting', 'hello'], { KVORUM_CA: ca }).status).toBe(0);
   expect(run([command, '--ca', ca, 'get', 'greeting'], {}).stdout).toBe('hello');
-  const stranger = run([command, 'put', 'greeting', 'bye'], {});
-  expect([stranger.status, stranger.stderr]).toEqual([3, expect.stringContaining('not trusted')]);
+  const outsider = run([command, 'put', 'greeting', 'bye'], {});
+  expect([outsider.status, outsider.stderr]).toEqual([3, expect.stringContaining('not trusted')]);
   const client = pathToFileURL(path.join(dist, 'client/src/index.js')).href;
   const program = `import { connect } from '${client}'; console.log((await connect().get('greeting')).value);`;
-  const words = ['--input-type=module', '--eval', program];
-  expect(run(words, { NODE_EXTRA_CA_CERTS: ca }).stdout).toBe('hello\n');
+  const args = ['--input-type=module', '--eval', program];
+  expect(run(args, { NODE_EXTRA_CA_CERTS: ca }).stdout).toBe('hello\n');
   expect((await fetch(`${cluster.workerUrl(0)}/v1/kv/greeting`)).status).toBe(403);
 });
 
 it('explains key placement and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
-      const seen = (await (await ask(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;
+      const seen = (await (await request(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;
       return seen.reportedBy === seen.primary || undefined;
     });
   const { workers } = await cluster.status();
@@ -55,11 +55,11 @@ it('explains key placement and reports HTTPS worker URLs', async () => {
 });
 
 it('keeps serving after a certificate is rejected, and reports it until it is corrected', async () => {
-  const keyFile = path.join(cluster.folder, 'tls/tls.key');
+  const keyFile = path.join(cluster.directory, 'tls/tls.key');
   const key = readFileSync(keyFile);
   const reported = async () =>
     (await cluster.status()).rejectedConfiguration?.find(({ worker }) => worker === 'worker-1');
-  const metrics = async () => (await ask(0, '/metrics')).text();
+  const metrics = async () => (await request(0, '/metrics')).text();
   writeFileSync(keyFile, createCa('Other', Date.now()).key);
   expect(await eventually('the report', reported)).toEqual({ worker: 'worker-1', kind: 'certificate' });
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="certificate"} 1');

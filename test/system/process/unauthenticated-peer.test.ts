@@ -18,15 +18,15 @@ afterEach(async () => {
 });
 
 /** Returns whether a client with the cluster key gets a response, which shows that the port itself works. */
-async function isFriendAnswered(running: ProcessCluster): Promise<boolean> {
+async function acceptsAuthenticatedPeer(running: ProcessCluster): Promise<boolean> {
   const key = new KeyFile(keyFileOf(running)).forAttempt(0);
   const socket = dial({ host: '127.0.0.1', port: peerPorts(running)[0] ?? 0 }, key);
   socket.write(preamble('stream'));
-  const isAnswered = await new Promise<boolean>((resolve) => {
+  const hasResponded = await new Promise<boolean>((resolve) => {
     socket.once('data', () => resolve(true)).once('close', () => resolve(false));
   });
   socket.destroy();
-  return isAnswered;
+  return hasResponded;
 }
 
 it('ignores all peer messages from a client without the cluster key', async () => {
@@ -37,7 +37,7 @@ it('ignores all peer messages from a client without the cluster key', async () =
   const before = await running.status();
 
   expect(await attack(running)).toEqual({ spoke: 24, answered: 0 });
-  expect(await isFriendAnswered(running)).toBe(true);
+  expect(await acceptsAuthenticatedPeer(running)).toBe(true);
 
   const pids = (status: typeof before) => status.workers.map(({ pid }) => pid);
   expect(pids(await running.status())).toEqual(pids(before));

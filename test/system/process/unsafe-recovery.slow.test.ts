@@ -6,36 +6,38 @@
 import { rmSync } from 'node:fs';
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { sleep, type ClusterState } from './cluster.js';
-import { LoneProcesses } from './manual-cluster.js';
+import { ManualCluster } from './manual-cluster.js';
 
 jest.setTimeout(400_000);
-let cluster: LoneProcesses | null = null;
+let cluster: ManualCluster | null = null;
 
 afterEach(async () => {
   await cluster?.stop();
   cluster = null;
 });
 
-type Told = ClusterState & { unconfirmedDataLoss: { token: string; partitions: number[] } | null };
+type StatusWithDataLoss = ClusterState & {
+  unconfirmedDataLoss: { token: string; partitions: number[] } | null;
+};
 
 const workers = [1, 2, 3];
 const notedMs = 5_000;
-const isWhole = ({ partitions }: ClusterState) =>
+const isFullyReplicated = ({ partitions }: ClusterState) =>
   partitions.total > 0 && partitions.fullyReplicated === partitions.total;
 const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`);
 
-async function fill(running: LoneProcesses, value: string): Promise<void> {
+async function fill(running: ManualCluster, value: string): Promise<void> {
   for (const key of keys) expect([200, 201]).toContain((await running.request(1, key, value))[0]);
 }
 
 it.each(['gone too', 'still there'])(
   'recovers after the data loss is confirmed, when the persisted ring is %s',
   async (document) => {
-    const running = await LoneProcesses.create(workers.length);
+    const running = await ManualCluster.create(workers.length);
     cluster = running;
     running.startController();
     for (const number of workers) running.startWorker(number);
-    await running.until('whole', isWhole);
+    await running.until('whole', isFullyReplicated);
     await fill(running, '0');
     for (const number of workers) {
       // Peer acknowledgments are persisted with a short delay.
@@ -50,7 +52,7 @@ it.each(['gone too', 'still there'])(
       await running.kill('worker-3');
       running.startWorker(3);
       await sleep(notedMs);
-      await running.until('whole', isWhole);
+      await running.until('whole', isFullyReplicated);
     }
     for (const name of ['controller', ...workers.map((number) => `worker-${number}`)])
       await running.kill(name);
@@ -58,7 +60,7 @@ it.each(['gone too', 'still there'])(
     if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
     running.startController();
     for (const number of workers) running.startWorker(number);
-    const offered = (state: ClusterState) => (state as Told).unconfirmedDataLoss;
+    const offered = (state: ClusterState) => (state as StatusWithDataLoss).unconfirmedDataLoss;
     await running.until('the data loss is reported', (state) => offered(state) !== null);
     // Partitions are added to the report one at a time, as their failovers fail.
     await sleep(12_000);
@@ -66,7 +68,7 @@ it.each(['gone too', 'still there'])(
     expect(partitions.length).toBeGreaterThan(0);
     await running.kill('controller');
     running.startController('--accept-data-loss', token);
-    await running.until('whole again', isWhole);
+    await running.until('whole again', isFullyReplicated);
     for (const key of keys) {
       const [status, value] = await running.request(2, key);
       expect([status, ['0', '1', '2'].includes(value)]).toEqual([200, true]);

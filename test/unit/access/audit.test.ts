@@ -30,19 +30,19 @@ function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
   const grant = { name: 'shop', subjects: [{ tokenSha256: hashToken(token) }] };
   const rules = [{ keys: ['shop/*'], verbs: ['read', 'write'] as const }];
   gate.adopt({ mode, grants: [{ ...grant, rules, limits: null }], issuers: [] });
-  const ask = (call: ApiRequest, from: AuthContext = visit) => {
-    const asked = { ...from };
+  const request = (call: ApiRequest, from: AuthContext = visit) => {
+    const requested = { ...from };
     try {
-      gate.check(asked, call);
-      gate.start(asked, call, 0);
-      gate.complete(asked, call, 201);
+      gate.check(requested, call);
+      gate.start(requested, call, 0);
+      gate.complete(requested, call, 201);
       return 'performed';
     } catch (error) {
       return (error as KvorumError).code;
     }
   };
   const read = () => lines.splice(0).map((line) => JSON.parse(line) as Record<string, unknown>);
-  return { gate, output, ask, read };
+  return { gate, output, ask: request, read };
 }
 
 describe('the audit log', () => {

@@ -10,17 +10,17 @@ import { PolicyFile } from '../../../node/storage/policy-file.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 
-let folder: string;
+let directory: string;
 beforeEach(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-gate-'));
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-gate-'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
 const logger = createLogger({ level: 'info', format: 'json', fields: {}, write: () => undefined });
 
 function started(
   waitForAccessPolicy: boolean,
-  kept = new PolicyFile(folder, logger),
+  kept = new PolicyFile(directory, logger),
   rejected = new RejectedConfiguration(),
 ) {
   const settings = { accessPolicyFile: '', auditLevel: 'none', waitForAccessPolicy } as const;
@@ -35,7 +35,7 @@ it('allows all clients without a stored policy, unless configured to wait for on
 it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
   'rejects all clients when the stored policy is corrupt: %j',
   (contents) => {
-    writeFileSync(path.join(folder, 'access.json'), contents);
+    writeFileSync(path.join(directory, 'access.json'), contents);
     expect(started(false).isPolicyMissing).toBe(true);
   },
 );
@@ -44,8 +44,8 @@ it.each([
   ['is not JSON', 'x', 'not valid JSON'],
   ['has an invalid grant', '{"grants":[{"name":"carts","spec":{}}]}', 'carts: spec.subjects'],
   ['names a rejected resource', '{"rejected":"KvorumAccess carts"}', 'KvorumAccess carts'],
-])('reports a distributed policy that %s until a valid one arrives', async (_what, text, reason) => {
-  const [kept, rejected] = [new PolicyFile(folder, logger), new RejectedConfiguration()];
+])('reports a distributed policy that %s until a valid one arrives', async (_title, text, reason) => {
+  const [kept, rejected] = [new PolicyFile(directory, logger), new RejectedConfiguration()];
   started(true, kept, rejected);
   const deliver = async (version: number, body: string) => {
     const copy = { version, hash: createHash('sha256').update(body).digest('hex'), body: Buffer.from(body) };

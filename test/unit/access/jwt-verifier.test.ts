@@ -4,24 +4,24 @@ import { beforeAll, describe, expect, it } from '@jest/globals';
 import { JwtVerifier, TokenRejectedError } from '../../../platform/access/jwt-verifier.js';
 import { matchesSubject } from '../../../platform/access/subject.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { TokenMaker } from '../../support/token-issuer.js';
+import { FakeTokenIssuer } from '../../support/token-issuer.js';
 
 const now = Date.now();
 const seconds = Math.floor(now / 1_000);
-let maker: TokenMaker;
+let tokenIssuer: FakeTokenIssuer;
 let tokens: JwtVerifier;
 beforeAll(async () => {
-  maker = await TokenMaker.create();
-  tokens = new JwtVerifier([maker.known]);
+  tokenIssuer = await FakeTokenIssuer.create();
+  tokens = new JwtVerifier([tokenIssuer.known]);
 });
 
 const encoded = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
 const verified = (token: string) => tokens.verify(token, now);
 
 it('returns the identity and expiry time of a valid token', async () => {
-  const signed = await verified(await maker.token('shop/cart', { exp: seconds + 60 }));
+  const signed = await verified(await tokenIssuer.token('shop/cart', { exp: seconds + 60 }));
   expect(signed).toMatchObject({
-    issuer: maker.issuer,
+    issuer: tokenIssuer.issuer,
     audiences: ['kvorum'],
     serviceAccount: { namespace: 'shop', name: 'cart' },
   });
@@ -32,7 +32,7 @@ it('returns the identity and expiry time of a valid token', async () => {
 
 describe('verification rejects', () => {
   const payload = () => ({
-    ...{ iss: maker.issuer, sub: 'system:serviceaccount:shop:cart', aud: 'kvorum' },
+    ...{ iss: tokenIssuer.issuer, sub: 'system:serviceaccount:shop:cart', aud: 'kvorum' },
     exp: seconds + 600,
   });
 
@@ -42,29 +42,29 @@ describe('verification rejects', () => {
     [
       'signed with the public key as if it were a secret',
       () => {
-        const text = `${encoded({ alg: 'HS256', kid: maker.kid })}.${encoded(payload())}`;
-        const secret = JSON.stringify(maker.publicKey);
+        const text = `${encoded({ alg: 'HS256', kid: tokenIssuer.kid })}.${encoded(payload())}`;
+        const secret = JSON.stringify(tokenIssuer.publicKey);
         return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`;
       },
       'algorithm',
     ],
-    ['for another audience', () => maker.token('shop/cart', { aud: ['vault'] }), "audience 'kvorum'"],
-    ['without an audience', () => maker.token('shop/cart', { aud: undefined }), "audience 'kvorum'"],
-    ['that has expired', () => maker.token('shop/cart', { exp: seconds - 11 }), 'expired'],
-    ['without an expiry time', () => maker.token('shop/cart', { exp: undefined }), 'expired'],
-    ['that is not valid yet', () => maker.token('shop/cart', { nbf: seconds + 600 }), 'nbf'],
-    ['of another issuer', () => maker.token('shop/cart', { iss: 'https://else' }), 'not trusted'],
-    ['with an unknown key ID', () => maker.token('shop/cart', {}, { kid: 'k2' }), 'does not publish'],
-    ['without a key ID', () => maker.token('shop/cart', {}, { kid: undefined }), 'does not publish'],
+    ['for another audience', () => tokenIssuer.token('shop/cart', { aud: ['vault'] }), "audience 'kvorum'"],
+    ['without an audience', () => tokenIssuer.token('shop/cart', { aud: undefined }), "audience 'kvorum'"],
+    ['that has expired', () => tokenIssuer.token('shop/cart', { exp: seconds - 11 }), 'expired'],
+    ['without an expiry time', () => tokenIssuer.token('shop/cart', { exp: undefined }), 'expired'],
+    ['that is not valid yet', () => tokenIssuer.token('shop/cart', { nbf: seconds + 600 }), 'nbf'],
+    ['of another issuer', () => tokenIssuer.token('shop/cart', { iss: 'https://else' }), 'not trusted'],
+    ['with an unknown key ID', () => tokenIssuer.token('shop/cart', {}, { kid: 'k2' }), 'does not publish'],
+    ['without a key ID', () => tokenIssuer.token('shop/cart', {}, { kid: undefined }), 'does not publish'],
     [
       'signed by a different key with the same key ID',
-      async () => (await TokenMaker.create()).token('shop/cart'),
+      async () => (await FakeTokenIssuer.create()).token('shop/cart'),
       'signature',
     ],
     [
       'with modified claims',
       async () => {
-        const [header, , signature] = (await maker.token('shop/cart')).split('.');
+        const [header, , signature] = (await tokenIssuer.token('shop/cart')).split('.');
         const claims = { ...payload(), sub: 'system:serviceaccount:shop:admin' };
         return [header, encoded(claims), signature].join('.');
       },
@@ -72,10 +72,10 @@ describe('verification rejects', () => {
     ],
     [
       'whose subject is not a ServiceAccount',
-      () => maker.token('shop/cart', { sub: 'kube-admin' }),
+      () => tokenIssuer.token('shop/cart', { sub: 'kube-admin' }),
       'not a ServiceAccount',
     ],
-  ])('a token %s', async (_what, make, reason) => {
+  ])('a token %s', async (_title, make, reason) => {
     await expect(verified(await make())).rejects.toThrow(reason);
   });
 });
@@ -83,7 +83,7 @@ describe('verification rejects', () => {
 describe('a token with fields of the wrong type', () => {
   const header = { alg: 'ES256', kid: 'k1', typ: 'JWT' };
   const claims = () => ({
-    ...{ iss: maker.issuer, sub: 'system:serviceaccount:shop:cart', aud: ['kvorum'], jti: 'a' },
+    ...{ iss: tokenIssuer.issuer, sub: 'system:serviceaccount:shop:cart', aud: ['kvorum'], jti: 'a' },
     ...{ exp: seconds + 600, nbf: seconds, iat: seconds },
   });
   const isAccepted = (token: string) =>
@@ -95,7 +95,7 @@ describe('a token with fields of the wrong type', () => {
       },
     );
   const check = async (headerText: string, claimsText: string) => {
-    const token = await maker.signText(headerText, claimsText);
+    const token = await tokenIssuer.signText(headerText, claimsText);
     await isAccepted(token);
     expect(await isAccepted(`${token.slice(0, token.lastIndexOf('.'))}.AAAA`)).toBe(false);
   };
@@ -108,13 +108,13 @@ describe('a token with fields of the wrong type', () => {
     ['aud', '["kvorum",1]'],
   ])('is rejected before its signature is checked: %s = %s', async (name, value) => {
     const text = JSON.stringify({ ...claims(), [name]: '?' }).replace('"?"', value);
-    const token = await maker.signText(JSON.stringify(header), text);
+    const token = await tokenIssuer.signText(JSON.stringify(header), text);
     expect(() => tokens.precheck(token, now)).toThrow(`The '${name}' claim of the token must be`);
   });
 
   it('never causes an unexpected exception, and is never accepted without a signature', async () => {
     const [headerText, claimsText] = [JSON.stringify(header), JSON.stringify(claims())];
-    expect(await isAccepted(await maker.signText(headerText, claimsText))).toBe(true);
+    expect(await isAccepted(await tokenIssuer.signText(headerText, claimsText))).toBe(true);
     expect(await failedMutations(claims(), (text) => check(headerText, text))).toEqual([]);
     const fullHeader = { ...header, crit: ['b64'], b64: true, jwk: {} };
     expect(await failedMutations(fullHeader, (text) => check(text, claimsText))).toEqual([]);
@@ -123,34 +123,34 @@ describe('a token with fields of the wrong type', () => {
 
 describe('a subject', () => {
   const meant = async (namespace: string, name: string) => {
-    const signed = await verified(await maker.token('shop/cart'));
+    const signed = await verified(await tokenIssuer.token('shop/cart'));
     return matchesSubject({ serviceAccount: { namespace, name } }, { signed });
   };
 
   it('matches a ServiceAccount by namespace and name, or by wildcard', async () => {
-    const asked = [
+    const requested = [
       ...[meant('shop', 'cart'), meant('shop', '*'), meant('*', '*')],
       ...[meant('shop', 'car'), meant('shopping', 'cart'), meant('cart', 'shop')],
     ];
-    expect(await Promise.all(asked)).toEqual([true, true, true, false, false, false]);
+    expect(await Promise.all(requested)).toEqual([true, true, true, false, false, false]);
   });
 
   it('does not match an email address that the issuer marks as unverified', async () => {
     const issuer = 'https://login.example';
-    const login = await TokenMaker.create('k1', issuer);
+    const login = await FakeTokenIssuer.create('k1', issuer);
     const issuers = new JwtVerifier([{ ...login.known, isKubernetes: false }]);
     const oidc = { issuer, audience: 'kvorum', claim: 'email', value: 'ann@example.com' };
     const isAnn = async (claims: object) => {
       const token = await login.token('a/b', { email: 'ann@example.com', ...claims });
       return matchesSubject({ oidc }, { signed: await issuers.verify(token, now) });
     };
-    const said = [{}, { email_verified: true }, { email_verified: false }, { email_verified: 'false' }];
-    expect(await Promise.all(said.map(isAnn))).toEqual([true, true, false, false]);
+    const claims = [{}, { email_verified: true }, { email_verified: false }, { email_verified: 'false' }];
+    expect(await Promise.all(claims.map(isAnn))).toEqual([true, true, false, false]);
   });
 
   it('matches an OIDC claim only for the specified issuer and audience', async () => {
     const issuer = 'https://login.example';
-    const login = await TokenMaker.create('k1', issuer);
+    const login = await FakeTokenIssuer.create('k1', issuer);
     const known = { ...login.known, isKubernetes: false, audiences: ['kvorum', 'other'] };
     const token = await login.token('a/b', { sub: 'ann', groups: ['shop-admins', 'staff'] });
     const signed = await new JwtVerifier([known]).verify(token, now);

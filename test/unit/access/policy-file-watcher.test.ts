@@ -50,7 +50,7 @@ it.each([
   ['an empty list of rules', { rules: ' []' }],
   ['an empty list of keys', { rules: ' [{keys: [], verbs: [read]}]' }],
   ['an empty list of verbs', { rules: ' [{keys: [a], verbs: []}]' }],
-])('%s revokes the document without a problem', async (_what, change) => {
+])('%s revokes the document without a problem', async (_title, change) => {
   expect(await after(admin + document('app', change))).toEqual([['admin'], '']);
 });
 
@@ -81,7 +81,7 @@ it.each<[string, string | (() => void), string[], string]>([
     ['admin', 'app'],
     'verbs',
   ],
-])('%s, and is reported until it is corrected', async (_what, edit, names, problem) => {
+])('%s, and is reported until it is corrected', async (_title, edit, names, problem) => {
   expect(await after(edit)).toEqual([names, expect.stringContaining(problem)]);
   expect(await after(admin + app)).toEqual([['admin', 'app'], '']);
 });

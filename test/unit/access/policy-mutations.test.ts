@@ -20,7 +20,7 @@ import {
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { TokenMaker } from '../../support/token-issuer.js';
+import { FakeTokenIssuer } from '../../support/token-issuer.js';
 
 jest.setTimeout(300_000);
 const issuer = 'https://login.example';
@@ -33,12 +33,12 @@ const subjects = [tokenSubject, { serviceAccount: { namespace: 'shop', name: '*'
 const entry = { auth: 'enforce', tls: 'required' } as const;
 const audit = { level: 'none', append: () => undefined } as const;
 const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
-let maker: TokenMaker;
+let tokenIssuer: FakeTokenIssuer;
 let signed: string;
 
 beforeAll(async () => {
-  maker = await TokenMaker.create('k1', issuer);
-  signed = await maker.token('shop/cart', { groups: ['staff'] });
+  tokenIssuer = await FakeTokenIssuer.create('k1', issuer);
+  signed = await tokenIssuer.token('shop/cart', { groups: ['staff'] });
 });
 
 /** Applies a policy as a worker does, and returns how many of the two tokens it authenticates. */
@@ -83,7 +83,9 @@ describe('an access policy is accepted or rejected with a validation error', () 
   it('as a KvorumAccess, and workers understand whatever the operator accepts', async () => {
     const spec = { cluster: 'kv', subjects, rules, limits };
     const check = (text: string) => {
-      const { rules: policy, skipped: leftOut } = parsePolicy(compiled(JSON.parse(text), [maker.known]));
+      const { rules: policy, skipped: leftOut } = parsePolicy(
+        compiled(JSON.parse(text), [tokenIssuer.known]),
+      );
       expect(leftOut).toEqual([]);
       return authenticated(policy);
     };
@@ -92,7 +94,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
   });
 
   it('in its compiled form', async () => {
-    const policy = JSON.parse(compiled({ subjects, rules, limits }, [maker.known])) as object;
+    const policy = JSON.parse(compiled({ subjects, rules, limits }, [tokenIssuer.known])) as object;
     const document = { ...policy, audit: 'all', rejected: 'x' };
     const check = async (text: string) => {
       try {
@@ -138,7 +140,7 @@ describe('the documents of a token issuer', () => {
   }
 
   it('are accepted or rejected with a validation error', async () => {
-    const keySet = { keys: [maker.publicKey] };
+    const keySet = { keys: [tokenIssuer.publicKey] };
     expect(await check(discovery, keySet)).toBe(2);
     expect(await failedMutations(discovery, (text) => check(JSON.parse(text), keySet))).toEqual([]);
     expect(await failedMutations(keySet, (text) => check(discovery, JSON.parse(text)))).toEqual([]);
@@ -146,8 +148,8 @@ describe('the documents of a token issuer', () => {
 
   it('revoke the previous keys with an empty key set, but not with a malformed one', async () => {
     const keysAfter = async (keySet: unknown) =>
-      (await fetched(discovery, keySet, [maker.known])).issuers[0]?.keys;
+      (await fetched(discovery, keySet, [tokenIssuer.known])).issuers[0]?.keys;
     expect(await keysAfter({ keys: [] })).toEqual([]);
-    expect(await keysAfter({ error: 'unavailable' })).toEqual([maker.publicKey]);
+    expect(await keysAfter({ error: 'unavailable' })).toEqual([tokenIssuer.publicKey]);
   });
 });

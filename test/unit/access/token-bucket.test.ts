@@ -9,23 +9,23 @@ it('limits each worker to its share, and blocks until an overdraft is repaid', (
     () => 4,
     () => now,
   );
-  const ask = (bytes: number) => {
+  const request = (bytes: number) => {
     if (allowance.isExhausted) return false;
     allowance.spendRequest();
     allowance.spendBytes(bytes);
     return true;
   };
-  expect([ask(0), ask(0), ask(0)]).toEqual([true, true, false]);
+  expect([request(0), request(0), request(0)]).toEqual([true, true, false]);
   now = 60_000;
-  expect([ask(0), ask(0), ask(0)]).toEqual([true, true, false]);
+  expect([request(0), request(0), request(0)]).toEqual([true, true, false]);
   now += 1_000;
   // One request spends three seconds' worth of bytes.
-  expect([ask(3_000), ask(0)]).toEqual([true, false]);
+  expect([request(3_000), request(0)]).toEqual([true, false]);
   expect(allowance.byteDelayMs).toBe(2_001);
   now += 1_900;
-  expect(ask(0)).toBe(false);
+  expect(request(0)).toBe(false);
   now += 200;
-  expect(ask(0)).toBe(true);
+  expect(request(0)).toBe(true);
 });
 
 it('never throttles without a configured limit', () => {

@@ -3,11 +3,11 @@
  */
 import { expect, it } from '@jest/globals';
 import { PendingReconfigurations } from '../../../node/telemetry/status/status-providers.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 
 it('measures from the first reconfiguration attempt until a new epoch is confirmed', () => {
   const attempts = new PendingReconfigurations();
-  const ring = ringOf(7, 3, 'a');
+  const ring = buildRing(7, 3, 'a');
   const show = (change: { epoch?: number; attempt?: number }, now: number) => {
     Object.assign(ring.partitions[0] ?? {}, change);
     attempts.ringChanged(ring, now);

@@ -28,9 +28,9 @@ it('sends no keepalives to a client that is not reading, so that it times out', 
     let takes = true;
     let written = 0;
     let reply: HttpResponse | null = null;
-    const respond = (answered: HttpResponse) => {
-      reply = answered;
-      answered.source?.begin({
+    const respond = (response: HttpResponse) => {
+      reply = response;
+      response.source?.begin({
         write: () => {
           written += 1;
           return takes;

@@ -10,7 +10,7 @@ import type { BackupWriterReport, BackupWriterCommand } from '../../../node/back
 import { createLogger } from '../../../platform/logger.js';
 
 interface Child {
-  told: (message: BackupWriterReport) => void;
+  report: (message: BackupWriterReport) => void;
   ended: (reason: string) => void;
   sent: BackupWriterCommand['type'][];
 }
@@ -18,7 +18,7 @@ interface Child {
 const log = { appliedSeq: 4, durableCommitSeq: 4, syncedEpoch: 5, epochStarts: [{ epoch: 5, firstSeq: 1 }] };
 const replicas = [0, 1, 2].map((partition) => ({ partition, log }) as unknown as Replica);
 
-class Scene {
+class PlannerFixture {
   readonly children: Child[] = [];
   readonly reports: BackupReport[] = [];
   readonly host = new BackupSupervisor({
@@ -30,9 +30,9 @@ class Scene {
     }),
     report: (_controller, report) => this.reports.push(report),
     logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
-    startChild: (told, ended) => {
+    startChild: (report, ended) => {
       const sent: Child['sent'] = [];
-      this.children.push({ told, ended, sent });
+      this.children.push({ report, ended, sent });
       return { send: ({ type }) => sent.push(type), end: () => undefined };
     },
   });
@@ -52,31 +52,31 @@ class Scene {
 
 describe('partitions assigned to a worker for backup', () => {
   it('are all reported as lost when the child process exits, including those not yet started', () => {
-    const scene = new Scene();
-    scene.archive('r', [0, 1, 2]);
-    scene.children[0]?.told({ type: 'follow', partition: 0 });
-    scene.children[0]?.ended('SIGKILL');
-    expect(scene.reports).toMatchObject([{ type: 'lost', run: 'r', partitions: [0, 1, 2] }]);
-    scene.end('r');
+    const fixture = new PlannerFixture();
+    fixture.archive('r', [0, 1, 2]);
+    fixture.children[0]?.report({ type: 'follow', partition: 0 });
+    fixture.children[0]?.ended('SIGKILL');
+    expect(fixture.reports).toMatchObject([{ type: 'lost', run: 'r', partitions: [0, 1, 2] }]);
+    fixture.end('r');
   });
 
   it('get a new child process after the first one fails to start', () => {
-    const scene = new Scene();
-    scene.archive('r', [0]);
-    scene.children[0]?.told({ type: 'failed', reason: 'no target' });
-    expect(scene.reports).toMatchObject([{ type: 'lost', partitions: [0] }]);
-    scene.archive('r', [0]);
-    expect(scene.children[1]?.sent).toEqual(['begin', 'archive']);
-    scene.end('r');
+    const fixture = new PlannerFixture();
+    fixture.archive('r', [0]);
+    fixture.children[0]?.report({ type: 'failed', reason: 'no target' });
+    expect(fixture.reports).toMatchObject([{ type: 'lost', partitions: [0] }]);
+    fixture.archive('r', [0]);
+    expect(fixture.children[1]?.sent).toEqual(['begin', 'archive']);
+    fixture.end('r');
   });
 
   it('are rejected immediately when too many backups are running', () => {
-    const scene = new Scene();
+    const fixture = new PlannerFixture();
     const runs = ['a', 'b', 'c', 'd'];
-    for (const run of runs) scene.archive(run, [0]);
-    scene.archive('e', [1, 2]);
-    expect(scene.children).toHaveLength(runs.length);
-    expect(scene.reports).toMatchObject([{ type: 'lost', run: 'e', partitions: [1, 2] }]);
-    scene.end(...runs);
+    for (const run of runs) fixture.archive(run, [0]);
+    fixture.archive('e', [1, 2]);
+    expect(fixture.children).toHaveLength(runs.length);
+    expect(fixture.reports).toMatchObject([{ type: 'lost', run: 'e', partitions: [1, 2] }]);
+    fixture.end(...runs);
   });
 });

@@ -7,13 +7,19 @@ import {
 import { listSourceCandidates, assignBackupSources } from '../../../core/backup/source-selection.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { ArchivingWorker, deliver, factsOf, ringAcross, StoredPositions } from './fake-backup-workers.js';
+import {
+  FakeBackupWorker,
+  deliver,
+  buildSelectionInput,
+  buildRingAcross,
+  StoredPositions,
+} from './fake-backup-workers.js';
 
 afterEach(() => enableAllRules());
 
 const ids = ['a', 'b', 'c', 'd'];
 const partitionCount = 12;
-const record = ringAcross(ids, partitionCount);
+const record = buildRingAcross(ids, partitionCount);
 
 /** Returns a deterministic pseudorandom generator of integers below a given limit. */
 function numbers(seed: number): (below: number) => number {
@@ -24,20 +30,20 @@ function numbers(seed: number): (below: number) => number {
   };
 }
 
-class Story {
-  readonly facts = factsOf(record, ids);
+class Scenario {
+  readonly input = buildSelectionInput(record, ids);
   readonly target = new StoredPositions();
-  readonly workers = new Map(ids.map((id) => [id, new ArchivingWorker(id, this.target)]));
+  readonly workers = new Map(ids.map((id) => [id, new FakeBackupWorker(id, this.target)]));
   readonly run: BackupMachine;
   now = 0;
   /** Current log position of every partition. */
   seq = 100;
-  markRefused = '';
+  rejectsRestorePoint = '';
 
   constructor(change: Partial<BackupMachineOptions> = {}) {
-    const mark: ConsistentCutProvider = {
+    const cut: ConsistentCutProvider = {
       begin: () => undefined,
-      tick: () => (this.markRefused === '' ? this.takeMark() : { refused: this.markRefused }),
+      tick: () => (this.rejectsRestorePoint === '' ? this.takeCut() : { refused: this.rejectsRestorePoint }),
     };
     this.run = new BackupMachine(
       {
@@ -49,30 +55,30 @@ class Story {
           release: '0',
           clusterId: 'c',
         },
-        ...{ life: 'life', begunAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut: mark, ...change },
+        ...{ life: 'life', begunAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut: cut, ...change },
       },
       partitionCount,
       0,
     );
   }
 
-  private takeMark() {
+  private takeCut() {
     const positions = record.partitions.map((_, partition) => ({ partition, epoch: 5, seq: this.seq }));
     return { wallMs: this.now, positions };
   }
 
   tick(passedMs = 250): void {
     this.now += passedMs;
-    deliver(this.workers, this.run.tick(this.now, this.now, this.facts));
+    deliver(this.workers, this.run.tick(this.now, this.now, this.input));
   }
 
   /** Lets the worker execute one command and delivers its reports to the controller. */
-  work(worker: ArchivingWorker): void {
+  work(worker: FakeBackupWorker): void {
     worker.work(this.seq);
-    this.hear(worker);
+    this.receive(worker);
   }
 
-  private hear(worker: ArchivingWorker): void {
+  private receive(worker: FakeBackupWorker): void {
     for (const report of worker.reports.splice(0))
       this.run.handleReport(worker.id, report, this.now, this.now);
   }
@@ -83,7 +89,7 @@ class Story {
       this.tick(1_000);
       for (const worker of this.workers.values()) {
         worker.fail();
-        this.hear(worker);
+        this.receive(worker);
       }
     }
   }
@@ -108,10 +114,10 @@ class Story {
 
 describe('backup source selection', () => {
   it('spreads partitions evenly over in-sync followers and uses no primary', () => {
-    const facts = factsOf(record, ids);
+    const input = buildSelectionInput(record, ids);
     const partitions = record.partitions.map((_, partition) => partition);
     const candidates = new Map(
-      partitions.map((partition) => [partition, listSourceCandidates(facts, partition, false)]),
+      partitions.map((partition) => [partition, listSourceCandidates(input, partition, false)]),
     );
     const shares = assignBackupSources(candidates, new Map());
     expect([...shares.values()].map((share) => share.length)).toEqual([3, 3, 3, 3]);
@@ -120,86 +126,86 @@ describe('backup source selection', () => {
   });
 
   it('falls back to the primary, and never uses a lagging follower', () => {
-    const facts = factsOf(record, ids);
-    const report = facts.workers.get('a')?.replicas.get(0);
+    const input = buildSelectionInput(record, ids);
+    const report = input.workers.get('a')?.replicas.get(0);
     for (const follower of report?.followers ?? []) follower.caughtUp = false;
-    expect(listSourceCandidates(facts, 0, false)).toEqual([[], ['a']]);
-    const primary = facts.workers.get('a');
+    expect(listSourceCandidates(input, 0, false)).toEqual([[], ['a']]);
+    const primary = input.workers.get('a');
     if (primary !== undefined) primary.runId = '';
-    expect(listSourceCandidates(facts, 0, false).flat()).toEqual([]);
+    expect(listSourceCandidates(input, 0, false).flat()).toEqual([]);
   });
 });
 
 describe('a backup', () => {
   it('succeeds when every partition is stored up to the consistent cut', () => {
-    const story = new Story();
-    expect(story.toItsEnd()).toBe('Completed');
-    expect(story.target.fault(partitionCount)).toBe('');
-    expect(story.target.manifest).toMatchObject({ outcome: 'good', highestEpoch: 20, dataFormat: 2 });
+    const scenario = new Scenario();
+    expect(scenario.toItsEnd()).toBe('Completed');
+    expect(scenario.target.fault(partitionCount)).toBe('');
+    expect(scenario.target.manifest).toMatchObject({ outcome: 'good', highestEpoch: 20, dataFormat: 2 });
   });
 
   it('never succeeds while incomplete, regardless of worker failures', () => {
     let good = 0;
     for (let seed = 1; seed <= 400; seed += 1) {
       const next = numbers(seed);
-      const story = new Story();
-      const everybody = [...story.workers.values()];
-      for (let step = 0; step < 400 && !story.run.isFinished; step += 1) {
-        story.seq += next(3);
-        if (next(4) === 0) story.tick();
-        const worker = everybody[next(everybody.length)];
+      const scenario = new Scenario();
+      const all = [...scenario.workers.values()];
+      for (let step = 0; step < 400 && !scenario.run.isFinished; step += 1) {
+        scenario.seq += next(3);
+        if (next(4) === 0) scenario.tick();
+        const worker = all[next(all.length)];
         if (worker === undefined) continue;
-        if (next(25) === 0) story.lose(worker.id);
-        else story.work(worker);
+        if (next(25) === 0) scenario.lose(worker.id);
+        else scenario.work(worker);
       }
-      if (story.run.progress().phase !== 'Completed') continue;
+      if (scenario.run.progress().phase !== 'Completed') continue;
       good += 1;
-      expect([seed, story.target.fault(partitionCount)]).toEqual([seed, '']);
+      expect([seed, scenario.target.fault(partitionCount)]).toEqual([seed, '']);
     }
     expect(good).toBeGreaterThan(100);
   });
 
   it('succeeds while incomplete when manifest-after-files is disabled', () => {
-    const patient = new Story();
-    expect(patient.toItsEnd(5)).toBe('Completed');
-    expect(patient.target.fault(partitionCount)).toBe('');
+    const unhurried = new Scenario();
+    expect(unhurried.toItsEnd(5)).toBe('Completed');
+    expect(unhurried.target.fault(partitionCount)).toBe('');
     disableRule('manifest-after-files');
-    const story = new Story();
-    expect(story.toItsEnd(5)).toBe('Completed');
-    expect(story.target.fault(partitionCount)).not.toBe('');
+    const scenario = new Scenario();
+    expect(scenario.toItsEnd(5)).toBe('Completed');
+    expect(scenario.target.fault(partitionCount)).not.toBe('');
   });
 
   it('is partial if no consistent cut can be taken', () => {
-    const story = new Story();
-    story.markRefused = 'partition 3 has no primary';
-    expect(story.toItsEnd()).toBe('Partial');
-    expect(story.target.manifest).toMatchObject({ outcome: 'partial', mark: null });
-    expect(story.run.progress().reason).toContain('partition 3');
+    const scenario = new Scenario();
+    scenario.rejectsRestorePoint = 'partition 3 has no primary';
+    expect(scenario.toItsEnd()).toBe('Partial');
+    expect(scenario.target.manifest).toMatchObject({ outcome: 'partial', mark: null });
+    expect(scenario.run.progress().reason).toContain('partition 3');
   });
 
   it('survives a ten-minute outage of the target', () => {
-    const story = new Story();
-    story.withoutTarget(600_000);
-    expect(story.run.progress()).toMatchObject({ phase: 'Running', archived: 0 });
-    story.tick(60_000);
-    expect(story.toItsEnd()).toBe('Completed');
-    expect(story.target.fault(partitionCount)).toBe('');
+    const scenario = new Scenario();
+    scenario.withoutTarget(600_000);
+    expect(scenario.run.progress()).toMatchObject({ phase: 'Running', archived: 0 });
+    scenario.tick(60_000);
+    expect(scenario.toItsEnd()).toBe('Completed');
+    expect(scenario.target.fault(partitionCount)).toBe('');
   });
 
   it('fails if the target stays unreachable', () => {
-    const story = new Story();
-    story.withoutTarget(3_600_000);
-    expect(story.run.progress()).toMatchObject({ phase: 'Failed' });
-    expect(story.run.progress().reason).toContain('away');
+    const scenario = new Scenario();
+    scenario.withoutTarget(3_600_000);
+    expect(scenario.run.progress()).toMatchObject({ phase: 'Failed' });
+    expect(scenario.run.progress().reason).toContain('away');
   });
 
   it('fails permanently once its deadline has passed', () => {
-    const story = new Story({ deadline: 1_000 });
-    story.tick();
-    story.tick(1_000);
-    expect(story.run.progress()).toMatchObject({ phase: 'Failed' });
-    for (const worker of story.workers.values()) story.work(worker);
-    expect(story.toItsEnd()).toBe('Failed');
-    expect(story.target.manifest).toBeNull();
+    const scenario = new Scenario({ deadline: 1_000 });
+    scenario.tick();
+    scenario.tick(1_000);
+    expect(scenario.run.progress()).toMatchObject({ phase: 'Failed' });
+    for (const worker of scenario.workers.values()) scenario.work(worker);
+    expect(scenario.toItsEnd()).toBe('Failed');
+    expect(scenario.target.manifest).toBeNull();
   });
 });

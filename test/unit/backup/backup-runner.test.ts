@@ -10,26 +10,26 @@ import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { BackupRunner } from '../../../operator/backup/backup-runner.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { ManualTimers } from '../../support/manual-timers.js';
-import { factsOf, ringAcross } from './fake-backup-workers.js';
+import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
 
 const ids = ['a', 'b', 'c'];
 const target = { folder: '/backups' };
 
 function start(keepMs: number) {
   const clock = new ManualTimers(Date.UTC(2026, 0, 1));
-  const facts = factsOf(ringAcross(ids, 3), ids);
+  const input = buildSelectionInput(buildRingAcross(ids, 3), ids);
   const measured = new BackupStats();
   const sent: (BackupCommand & { worker: string })[] = [];
   const backups = new BackupRunner({
     ...{ clusterId: 'c', deploymentId: '', release: '0', clock, stats: measured },
-    view: () => ({ ...facts, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
+    view: () => ({ ...input, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
     takeCut: () => undefined,
     send: (worker, order) =>
       sent.push({ worker, ...decode(backupCommandCodec, encode(backupCommandCodec, order)) }),
     log: () => undefined,
   });
   backups.configure({ target, keepMs });
-  return { backups, clock, facts, measured, sent };
+  return { backups, clock, facts: input, measured, sent };
 }
 
 it('sends prune commands only to upgraded workers', () => {
@@ -47,9 +47,9 @@ it('sends prune commands only to upgraded workers', () => {
 it.each([
   ['/elsewhere', false],
   ['/backups/', true],
-])('a backup to %s affects the health of the configured target: %s', (folder, affects) => {
+])('a backup to %s affects the health of the configured target: %s', (directory, affects) => {
   const { backups, measured } = start(1_000);
-  backups.start({ target: { folder }, timeoutMs: 1_000, keepUntilMs: 0 });
+  backups.start({ target: { folder: directory }, timeoutMs: 1_000, keepUntilMs: 0 });
   backups.stop();
   expect(measured.ended.failed).toBe(1);
   expect(measured.failure !== '').toBe(affects);

@@ -13,15 +13,15 @@ const madeAt = (begunAtMs: number) => ({ outcome: 'good', begunAtMs }) as Backup
 
 it('starts backups when due, prunes only after a success, and reports an overdue backup', () => {
   const timers = new ManualTimers(startMs);
-  const begunAt: number[] = [];
+  const startedAt: number[] = [];
   const surveys: (RetentionCounts | null)[] = [];
   let phase: BackupPhase = 'Running';
   const backups = {
     isIdle: true,
     start() {
-      begunAt.push(Math.floor(timers.now() / minuteMs));
+      startedAt.push(Math.floor(timers.now() / minuteMs));
       phase = 'Running';
-      return { id: String(begunAt.length) };
+      return { id: String(startedAt.length) };
     },
     progress: () => ({ phase, endedAtMs: phase === 'Running' ? 0 : 1 }) as BackupProgress,
     list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
@@ -35,15 +35,15 @@ it('starts backups when due, prunes only after a success, and reports an overdue
   const schedule = { target: { folder: '/x' }, cron: '17 * * * *', keep };
   new BackupScheduler(schedule, backups, timers, measured).start();
   timers.advance(16 * minuteMs);
-  expect(begunAt).toEqual([]);
+  expect(startedAt).toEqual([]);
   expect(surveys).toEqual([null]);
   timers.advance(2 * minuteMs);
-  expect(begunAt).toEqual([17]);
+  expect(startedAt).toEqual([17]);
   phase = 'Failed';
   timers.advance(minuteMs);
   expect(surveys).toEqual([null, null]);
   timers.advance(60 * minuteMs);
-  expect(begunAt).toEqual([17, 77]);
+  expect(startedAt).toEqual([17, 77]);
   expect(measured.lateMs(timers.wall())).toBeGreaterThan(0);
   phase = 'Completed';
   timers.advance(minuteMs);
@@ -56,26 +56,26 @@ it.each([
   ['the last scheduled backup was missed', [madeAt(startMs - 2 * 86_400_000)], 1],
   ['there is no backup yet', [], 1],
   ['the latest backup is up to date', [madeAt(startMs - 3_600_000)], 0],
-])('starts a catch-up backup at startup only if needed: %s', (_why, backups, expected) => {
+])('starts a catch-up backup at startup only if needed: %s', (_title, backups, expected) => {
   const timers = new ManualTimers(startMs);
-  let begun = 0;
-  const made = {
+  let started = 0;
+  const created = {
     isIdle: true,
-    start: () => ({ id: String((begun += 1)) }),
+    start: () => ({ id: String((started += 1)) }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
     list: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
       done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
   };
   const schedule = { target: { folder: '/x' }, cron: '0 2 * * *', keep: parseRetentionCounts('last=2') };
-  new BackupScheduler(schedule, made, timers, new BackupStats()).start();
+  new BackupScheduler(schedule, created, timers, new BackupStats()).start();
   timers.advance(10 * minuteMs);
-  expect(begun).toBe(expected);
+  expect(started).toBe(expected);
 });
 
 it.each([
   ['a listing is still in progress when the backup completes', [20 * minuteMs, 0], ['', ''], 1],
   ['the first attempt fails', [0, 0, 0], ['', 'AccessDenied', ''], 2],
-])('applies retention after a successful backup when %s', (_when, delaysMs, failures, attempts) => {
+])('applies retention after a successful backup when %s', (_title, delaysMs, failures, attempts) => {
   const timers = new ManualTimers(startMs);
   const surveys: (RetentionCounts | null)[] = [];
   const backups = {

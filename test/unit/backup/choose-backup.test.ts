@@ -12,7 +12,7 @@ import { formatRestoreSpec, parseRestoreSpec } from '../../../core/backup/restor
 import { latestFormat } from '../../../core/ring/data-format.js';
 
 /** The contents of one timeline directory, by time in seconds. */
-interface Sketch {
+interface StateDescription {
   backups?: number[];
   partial?: number[];
   unreadable?: number[];
@@ -29,54 +29,54 @@ function backupOf(timeline: string, second: number, changes: Partial<Manifest>):
   return { directory: `${timeline}/backups/${second}`, manifest };
 }
 
-/** Returns the selected backup directory and time, or the reason for rejection. `wanted.at` is in seconds. */
-function chosen(target: Record<string, Sketch>, wanted: Partial<RecoveryTarget> = {}): string {
-  const sketches = Object.entries(target);
-  const backups = sketches.flatMap(
-    ([folder, { backups: good = [], partial = [], dataFormat = latestFormat() }]) => [
-      ...good.map((second) => backupOf(folder, second, { outcome: 'good', dataFormat })),
-      ...partial.map((second) => backupOf(folder, second, { outcome: 'partial', dataFormat })),
+/** Returns the selected backup directory and time, or the reason for rejection. `desired.at` is in seconds. */
+function chosen(target: Record<string, StateDescription>, desired: Partial<RecoveryTarget> = {}): string {
+  const summaries = Object.entries(target);
+  const backups = summaries.flatMap(
+    ([directory, { backups: good = [], partial = [], dataFormat = latestFormat() }]) => [
+      ...good.map((second) => backupOf(directory, second, { outcome: 'good', dataFormat })),
+      ...partial.map((second) => backupOf(directory, second, { outcome: 'partial', dataFormat })),
     ],
   );
-  const unreadable = sketches.flatMap(([folder, { unreadable: seconds = [] }]) =>
+  const unreadable = summaries.flatMap(([directory, { unreadable: seconds = [] }]) =>
     seconds.map((second) => ({
-      directory: `${folder}/backups/${second}`,
+      directory: `${directory}/backups/${second}`,
       startedAtMs: second * 1_000,
       reason: `${second} is corrupt`,
     })),
   );
-  const stretches = sketches.flatMap(([folder, { marks: seconds }]) => {
+  const ranges = summaries.flatMap(([directory, { marks: seconds }]) => {
     if (seconds === undefined) return [];
-    const marks = seconds.map((second, index) => ({
-      name: `${folder}/${second}`,
+    const restorePoints = seconds.map((second, index) => ({
+      name: `${directory}/${second}`,
       number: index + 1,
       wallMs: second * 1_000,
     }));
     const last = {
       first: 1,
       fromEpoch: 1,
-      wallMs: marks.at(-1)?.wallMs,
+      wallMs: restorePoints.at(-1)?.wallMs,
       partitions: [],
     } as unknown as RestorePoint;
-    return { directory: folder, restorePoints: marks, last };
+    return { directory: directory, restorePoints: restorePoints, last };
   });
-  const marks = new Map(stretches.map((stretch) => [stretch.directory, stretch.restorePoints]));
+  const restorePoints = new Map(ranges.map((range) => [range.directory, range.restorePoints]));
   const request = {
     store: '',
     backup: '',
-    ...wanted,
-    ...(wanted.at === undefined ? {} : { at: wanted.at * 1_000 }),
+    ...desired,
+    ...(desired.at === undefined ? {} : { at: desired.at * 1_000 }),
   };
   const time = (wallMs: number) => `${wallMs / 1_000}s`;
   const scope = selectTimelineScope(
-    groupByTimeline({ backups, unreadable, restorePoints: marks }),
+    groupByTimeline({ backups, unreadable, restorePoints: restorePoints }),
     request,
     time,
   );
   if ('refused' in scope) return scope.refused;
   const point = selectRecoveryPoint(
     scope,
-    request.isPrefixRestore === true && wanted.at === undefined ? [] : stretches,
+    request.isPrefixRestore === true && desired.at === undefined ? [] : ranges,
     request,
     time,
   );
@@ -97,20 +97,20 @@ describe('selection within one timeline', () => {
     [{ isPrefixRestore: true }, 'shop/a/backups/20 at 20s'],
     [{ isPrefixRestore: true, at: 27 }, 'shop/a/backups/20 at 25s'],
     [{ isPrefixRestore: true, at: 7 }, 'no backup is as old as 7s'],
-  ])('%j: %s', (wanted, expected) => {
-    expect(chosen(target, wanted)).toContain(expected);
+  ])('%j: %s', (desired, expected) => {
+    expect(chosen(target, desired)).toContain(expected);
   });
 
   it('rejects a backup of data format 1 with the upgrade path', () => {
-    for (const wanted of [{}, { backup: '10' }])
-      expect(chosen({ 'shop/a': { backups: [10], dataFormat: 1 } }, wanted)).toContain(
+    for (const desired of [{}, { backup: '10' }])
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: 1 } }, desired)).toContain(
         'Restore it with release 0.2.0, run that release until the data format is 2, then upgrade.',
       );
   });
 
   it('rejects a backup in the data format of a newer release', () => {
-    for (const wanted of [{}, { backup: '10' }])
-      expect(chosen({ 'shop/a': { backups: [10], dataFormat: latestFormat() + 1 } }, wanted)).toContain(
+    for (const desired of [{}, { backup: '10' }])
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: latestFormat() + 1 } }, desired)).toContain(
         'release 9',
       );
   });
@@ -121,8 +121,8 @@ describe('selection within one timeline', () => {
     [{ backup: '30' }, '30 is corrupt'],
     [{ backup: '20' }, 'at 20s'],
     [{ isPrefixRestore: true, at: 25 }, 'at 20s'],
-  ])('does not skip an unreadable backup: %j', (wanted, expected) => {
-    expect(chosen({ 'shop/a': { backups: [20], unreadable: [10, 30] } }, wanted)).toContain(expected);
+  ])('does not skip an unreadable backup: %j', (desired, expected) => {
+    expect(chosen({ 'shop/a': { backups: [20], unreadable: [10, 30] } }, desired)).toContain(expected);
   });
 });
 
@@ -139,8 +139,8 @@ describe('selection among clusters', () => {
     [{ defaultStore: 'shop', backup: '20' }, 'bank/b/backups/20'],
     [{ backup: '30' }, '--backup: shop/a/backups/30, bank/b/backups/30'],
     [{ backup: 'bank/b/backups/30' }, 'bank/b/backups/30 at 30s'],
-  ])('%j: %s', (wanted, expected) => {
-    expect(chosen(target, wanted)).toContain(expected);
+  ])('%j: %s', (desired, expected) => {
+    expect(chosen(target, desired)).toContain(expected);
   });
 
   it('counts a cluster whose manifests are all unreadable', () => {
@@ -162,14 +162,14 @@ describe('selection among timelines', () => {
     ['has only a corrupt manifest', { unreadable: [20] }],
   ])('refuses to choose if a clone %s', (_name, clone) => {
     const target = { 'shop/production': production, 'shop/clone': clone };
-    for (const wanted of [
+    for (const desired of [
       {},
       { at: 25 },
       { isPrefixRestore: true },
       { store: 'shop' },
       { defaultStore: 'shop' },
     ])
-      expect(chosen(target, wanted)).toMatch(/^(?=.*production \(9s to 40s\))(?=.*clone \()/);
+      expect(chosen(target, desired)).toMatch(/^(?=.*production \(9s to 40s\))(?=.*clone \()/);
     expect(chosen(target, { store: 'production' })).toBe('shop/production/backups/10 at 40s');
     expect(chosen(target, { at: 15 })).toBe('shop/production/backups/10 at 15s');
   });
@@ -191,10 +191,10 @@ describe('selection among timelines', () => {
 
 describe('a serialized restore request', () => {
   it('round-trips through ASCII', () => {
-    const wanted = { target: { folder: '/Sicherung \u00fcber Nacht' }, store: 'shop', backup: '' };
-    const text = formatRestoreSpec(wanted);
+    const desired = { target: { folder: '/Sicherung \u00fcber Nacht' }, store: 'shop', backup: '' };
+    const text = formatRestoreSpec(desired);
     expect(text).toMatch(/^[ -~]+$/);
-    expect(parseRestoreSpec(text)).toEqual(wanted);
+    expect(parseRestoreSpec(text)).toEqual(desired);
   });
 
   it.each(['', '{}', '[]', '{"target":{},"store":"","backup":""}'])(

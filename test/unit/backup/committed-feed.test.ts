@@ -32,9 +32,9 @@ class BusyLogs {
     const count = Math.min(lastSeq - fromSeq + 1, Math.floor(bytesMax / valueBytes));
     const value = new Uint8Array(valueBytes);
     const entries = Array.from({ length: count }, (_, index) => entry(5, fromSeq + index, { value }));
-    const answer = () => done({ type: 'found', entries, baseSeq: 0, lastSeq });
-    if (this.waiting === null) answer();
-    else this.waiting.push(answer);
+    const response = () => done({ type: 'found', entries, baseSeq: 0, lastSeq });
+    if (this.waiting === null) response();
+    else this.waiting.push(response);
   }
 }
 
@@ -60,7 +60,7 @@ it('sends one message per turn, and does not read again before the next turn', (
   const { feed, sent, bytes } = fed(logs, 10);
   feed.poll();
   expect([logs.reads, sent]).toEqual([2, []]);
-  for (const answer of logs.waiting) answer();
+  for (const response of logs.waiting) response();
   expect(sent).toEqual([
     [
       { partition: 0, seqs: [11] },

@@ -20,10 +20,10 @@ function ringOfTwo(): RingRecord {
   return { formatVersion: 2, clusterId: 'test', ...counters, members: {}, partitions };
 }
 
-class Scene {
+class PlannerFixture {
   readonly sent: (ConsistentCutRequest & { to: string })[] = [];
   runId = 'run';
-  readonly marks = new ConsistentCutCoordinator({
+  readonly restorePoints = new ConsistentCutCoordinator({
     record: ringOfTwo,
     runIdOf: () => this.runId,
     send: (to, request) => {
@@ -32,14 +32,14 @@ class Scene {
   });
 
   constructor() {
-    this.marks.setWallClock(1_000);
-    this.marks.begin(0);
-    this.marks.tick(0);
+    this.restorePoints.setWallClock(1_000);
+    this.restorePoints.begin(0);
+    this.restorePoints.tick(0);
   }
 
-  answer(from: string, step: 'held' | 'confirmed', positions: CutPosition[], refused = '', now = 1): void {
+  answer(from: string, step: 'held' | 'confirmed', positions: CutPosition[], rejected = '', now = 1): void {
     const requestId = this.sent.at(-1)?.requestId ?? 0;
-    this.marks.handleReport(from, { requestId, step, refused, positions }, now);
+    this.restorePoints.handleReport(from, { requestId, step, refused: rejected, positions }, now);
   }
 
   steps(): string[] {
@@ -52,54 +52,55 @@ const ofB = [{ partition: 1, epoch: 3, seq: 5 }];
 
 describe('a consistent cut', () => {
   it('resumes writes once all primaries have paused, and completes once all have confirmed', () => {
-    const scene = new Scene();
-    expect(scene.steps()).toEqual(['a hold', 'b hold']);
-    scene.marks.setWallClock(2_000);
+    const fixture = new PlannerFixture();
+    expect(fixture.steps()).toEqual(['a hold', 'b hold']);
+    fixture.restorePoints.setWallClock(2_000);
     const requestId = 1;
-    scene.marks.handleReport('b', { requestId, step: 'held', refused: '', positions: ofB }, 1);
-    expect(scene.steps()).toEqual([]);
-    scene.marks.handleReport('a', { requestId, step: 'held', refused: '', positions: ofA }, 2);
-    expect(scene.sent).toHaveLength(2);
-    scene.answer('a', 'confirmed', ofA);
-    expect(scene.marks.tick(3)).toBe('waiting');
-    scene.answer('b', 'confirmed', ofB);
-    expect(scene.marks.tick(4)).toEqual({ wallMs: 2_000, positions: [...ofA, ...ofB] });
+    fixture.restorePoints.handleReport('b', { requestId, step: 'held', refused: '', positions: ofB }, 1);
+    expect(fixture.steps()).toEqual([]);
+    fixture.restorePoints.handleReport('a', { requestId, step: 'held', refused: '', positions: ofA }, 2);
+    expect(fixture.sent).toHaveLength(2);
+    fixture.answer('a', 'confirmed', ofA);
+    expect(fixture.restorePoints.tick(3)).toBe('waiting');
+    fixture.answer('b', 'confirmed', ofB);
+    expect(fixture.restorePoints.tick(4)).toEqual({ wallMs: 2_000, positions: [...ofA, ...ofB] });
   });
 
   it('is retried with a new request ID if a primary does not confirm', () => {
-    const scene = new Scene();
-    scene.answer('a', 'held', ofA);
-    scene.answer('b', 'held', ofB);
-    scene.answer('a', 'confirmed', ofA, 'an append failed in this epoch');
-    expect(scene.marks.tick(5)).toBe('waiting');
-    const before = scene.sent.length;
-    scene.marks.tick(500);
-    expect(scene.sent.slice(before)).toMatchObject([{ requestId: 2, step: 'hold' }, { requestId: 2 }]);
+    const fixture = new PlannerFixture();
+    fixture.answer('a', 'held', ofA);
+    fixture.answer('b', 'held', ofB);
+    fixture.answer('a', 'confirmed', ofA, 'an append failed in this epoch');
+    expect(fixture.restorePoints.tick(5)).toBe('waiting');
+    const before = fixture.sent.length;
+    fixture.restorePoints.tick(500);
+    expect(fixture.sent.slice(before)).toMatchObject([{ requestId: 2, step: 'hold' }, { requestId: 2 }]);
   });
 
   it('is invalid if the response to a duplicated request has a different position', () => {
-    const scene = new Scene();
-    scene.answer('a', 'held', ofA);
-    scene.answer('b', 'held', ofB);
-    scene.answer('a', 'confirmed', [{ partition: 0, epoch: 3, seq: 8 }]);
-    scene.answer('b', 'confirmed', ofB);
-    expect(scene.marks.tick(5)).toBe('waiting');
+    const fixture = new PlannerFixture();
+    fixture.answer('a', 'held', ofA);
+    fixture.answer('b', 'held', ofB);
+    fixture.answer('a', 'confirmed', [{ partition: 0, epoch: 3, seq: 8 }]);
+    fixture.answer('b', 'confirmed', ofB);
+    expect(fixture.restorePoints.tick(5)).toBe('waiting');
   });
 
   it('resumes writes on all primaries when one does not respond', () => {
-    const scene = new Scene();
-    scene.answer('a', 'held', ofA);
-    scene.steps();
-    scene.marks.tick(maxWritePauseMs);
-    expect(scene.steps()).toEqual(['a resume', 'b resume']);
+    const fixture = new PlannerFixture();
+    fixture.answer('a', 'held', ofA);
+    fixture.steps();
+    fixture.restorePoints.tick(maxWritePauseMs);
+    expect(fixture.steps()).toEqual(['a resume', 'b resume']);
   });
 
   it('eventually fails with a reason', () => {
-    const scene = new Scene();
-    scene.runId = '';
-    scene.marks.begin(0);
-    let outcome = scene.marks.tick(0);
-    for (let now = 0; outcome === 'waiting' && now < 120_000; now += 100) outcome = scene.marks.tick(now);
+    const fixture = new PlannerFixture();
+    fixture.runId = '';
+    fixture.restorePoints.begin(0);
+    let outcome = fixture.restorePoints.tick(0);
+    for (let now = 0; outcome === 'waiting' && now < 120_000; now += 100)
+      outcome = fixture.restorePoints.tick(now);
     expect(outcome).toEqual({ refused: 'a has not sent a heartbeat' });
   });
 });
@@ -109,13 +110,13 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
   const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
   const pauses = new Map<number, { from: number; limitMs: number }>();
   let now = 0;
-  const marks = new ConsistentCutCoordinator({
+  const coordinator = new ConsistentCutCoordinator({
     record: ringOfTwo,
     runIdOf: () => runId,
     send: (to, request) => inFlight.push({ at: now + roundTripMs, to, request }),
   });
-  marks.begin(now);
-  for (; marks.tick(now) === 'waiting'; now += 10) {
+  coordinator.begin(now);
+  for (; coordinator.tick(now) === 'waiting'; now += 10) {
     for (const { to, request } of inFlight.splice(0, inFlight.filter(({ at }) => at <= now).length)) {
       if (to === silent || (request.type !== 'mark' && request.type !== 'longHold')) continue;
       const { requestId } = request;
@@ -123,12 +124,16 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
       if (isHold)
         pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : writePauseMs });
       const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
-      const refused = now - from > limitMs ? writePauseExpiredReason : '';
+      const rejected = now - from > limitMs ? writePauseExpiredReason : '';
       const positions = to === 'a' ? ofA : ofB;
-      marks.handleReport(to, { requestId, step: isHold ? 'held' : 'confirmed', refused, positions }, now);
+      coordinator.handleReport(
+        to,
+        { requestId, step: isHold ? 'held' : 'confirmed', refused: rejected, positions },
+        now,
+      );
     }
   }
-  return { outcome: marks.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };
+  return { outcome: coordinator.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };
 }
 
 describe('the write pause', () => {

@@ -23,10 +23,10 @@ class SetClock extends ManualTimers {
 
 it('continues the schedule of a single-host cluster after a clock correction', () => {
   const timers = new SetClock(startMs);
-  let begun = 0;
+  let started = 0;
   const backups = {
     isIdle: true,
-    start: () => ({ id: String((begun += 1)) }),
+    start: () => ({ id: String((started += 1)) }),
     progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
     list: () => undefined,
   };
@@ -34,7 +34,7 @@ it('continues the schedule of a single-host cluster after a clock correction', (
   new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
   timers.aheadMs = 0;
   timers.advance(hourMs);
-  expect(begun).toBe(1);
+  expect(started).toBe(1);
 });
 
 it('continues a Kubernetes backup schedule after a clock correction, without duplicates', () => {

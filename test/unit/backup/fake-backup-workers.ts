@@ -14,7 +14,7 @@ const epoch = 5;
 const storeOf = (id: WorkerId) => ({ id, storeId: `store-${id}` });
 
 /** Builds a ring in which each partition has three voters, the first of which is the primary. */
-export function ringAcross(workers: readonly WorkerId[], partitionCount: number): RingRecord {
+export function buildRingAcross(workers: readonly WorkerId[], partitionCount: number): RingRecord {
   const partitions = Array.from({ length: partitionCount }, (_, index): PartitionRecord => {
     const voters = [0, 1, 2].map((step) => storeOf(workers[(index + step) % workers.length] ?? ''));
     const primary = { ...storeOf(workers[index % workers.length] ?? ''), bootCount: 1 };
@@ -25,13 +25,13 @@ export function ringAcross(workers: readonly WorkerId[], partitionCount: number)
 }
 
 /** Builds the controller's state for `record`, with all workers connected and all replicas in sync. */
-export function factsOf(record: RingRecord, workers: readonly WorkerId[]): SourceSelectionInput {
+export function buildSelectionInput(record: RingRecord, workers: readonly WorkerId[]): SourceSelectionInput {
   const directory = new WorkerDirectory();
   for (const id of workers) {
-    const facts = directory.ensure(id, 0);
-    if (facts === undefined) continue;
-    Object.assign(facts, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x' });
-    recordContact(facts, null, 0);
+    const worker = directory.ensure(id, 0);
+    if (worker === undefined) continue;
+    Object.assign(worker, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x' });
+    recordContact(worker, null, 0);
   }
   record.partitions.forEach(({ voters, primary }, partition) => {
     const others = voters.filter(({ id }) => id !== primary.id);
@@ -58,11 +58,11 @@ interface Range {
   through: number;
 }
 
-export class ArchivingWorker {
+export class FakeBackupWorker {
   /** By partition, the position after which the next tail file starts. Empty if no backup is in progress. */
   private readonly followed = new Map<number, number>();
   private readonly files: BackupFile[] = [];
-  private readonly orders: BackupCommand[] = [];
+  private readonly commands: BackupCommand[] = [];
   reports: BackupReport[] = [];
 
   constructor(
@@ -70,37 +70,37 @@ export class ArchivingWorker {
     private readonly target: StoredPositions,
   ) {}
 
-  take(order: BackupCommand): void {
-    this.orders.push(order);
+  take(command: BackupCommand): void {
+    this.commands.push(command);
   }
 
   /** Discards all state, as when the connection to the controller closes. */
   forget(): void {
     this.followed.clear();
     this.files.length = 0;
-    this.orders.length = 0;
+    this.commands.length = 0;
     this.reports = [];
   }
 
   /** Fails all pending archive commands, as when the target is unreachable. */
   fail(): void {
-    for (const order of this.orders.splice(0))
-      if (order.type === 'archive')
-        this.reports.push({ type: 'lost', run: 'run', partitions: order.partitions, reason: 'away' });
+    for (const command of this.commands.splice(0))
+      if (command.type === 'archive')
+        this.reports.push({ type: 'lost', run: 'run', partitions: command.partitions, reason: 'away' });
   }
 
   /** Executes one pending command. `seq` is the current position of every partition. */
   work(seq: number): void {
-    const order = this.orders.shift();
-    if (order?.type === 'archive') {
-      for (const partition of order.partitions) this.archive(partition, seq);
-    } else if (order?.type === 'finish') {
-      const gone = order.items.filter(({ partition }) => !this.followed.has(partition));
+    const command = this.commands.shift();
+    if (command?.type === 'archive') {
+      for (const partition of command.partitions) this.archive(partition, seq);
+    } else if (command?.type === 'finish') {
+      const gone = command.items.filter(({ partition }) => !this.followed.has(partition));
       const partitions = gone.map(({ partition }) => partition);
       if (gone.length > 0) this.reports.push({ type: 'lost', run: 'run', partitions, reason: 'forgotten' });
-      else this.finish(order.round, order.items, seq);
-    } else if (order?.type === 'publish') {
-      this.target.manifest = parseManifest(Buffer.from(order.manifest).toString());
+      else this.finish(command.round, command.items, seq);
+    } else if (command?.type === 'publish') {
+      this.target.manifest = parseManifest(Buffer.from(command.manifest).toString());
       this.reports.push({ type: 'published', run: 'run', reason: '' });
     }
   }
@@ -111,12 +111,12 @@ export class ArchivingWorker {
     this.reports.push({ type: 'archived', run: 'run', partition, files: [file] });
   }
 
-  private finish(round: number, asked: readonly { partition: number; seq: number }[], now: number): void {
+  private finish(round: number, requested: readonly { partition: number; seq: number }[], now: number): void {
     const ranges = [...this.followed].map(([partition, after]) => ({ partition, after, through: now }));
     for (const partition of this.followed.keys()) this.followed.set(partition, now);
     const partitions = ranges.map(({ partition }) => partition);
     this.files.push(this.target.put('tail', partitions, 0, ranges));
-    const items = asked.map(({ partition, seq }) => ({ partition, epoch, seq: seq === 0 ? now : seq }));
+    const items = requested.map(({ partition, seq }) => ({ partition, epoch, seq: seq === 0 ? now : seq }));
     this.reports.push({ type: 'finished', run: 'run', round, items, files: [...this.files] });
   }
 }
@@ -157,8 +157,8 @@ export class StoredPositions {
 }
 
 export function deliver(
-  workers: ReadonlyMap<WorkerId, ArchivingWorker>,
-  orders: readonly AddressedBackupCommand[],
+  workers: ReadonlyMap<WorkerId, FakeBackupWorker>,
+  commands: readonly AddressedBackupCommand[],
 ): void {
-  for (const { worker, command: order } of orders) workers.get(worker)?.take(order);
+  for (const { worker, command: command } of commands) workers.get(worker)?.take(command);
 }

@@ -17,11 +17,11 @@ type Ranges = Extract<LogArchiveReport, { type: 'stored' }>['ranges'];
 
 /** The logs of all partitions, and the contents of the target. */
 export class ArchivedLogs {
-  readonly marks: RestorePoint[] = [];
+  readonly restorePoints: RestorePoint[] = [];
   readonly files: { name: string; ranges: Ranges }[] = [];
-  markRefused = '';
+  rejectsRestorePoint = '';
   /** Whether writes to the target fail. */
-  isAway = false;
+  isUnreachable = false;
   private readonly logs;
 
   constructor(partitionCount: number) {
@@ -42,8 +42,8 @@ export class ArchivedLogs {
     log.baseSeq = Math.max(log.baseSeq, log.lastSeq - left);
   }
 
-  takeMark(wallMs: number): ConsistentCut | { refused: string } {
-    if (this.markRefused !== '') return { refused: this.markRefused };
+  takeCut(wallMs: number): ConsistentCut | { refused: string } {
+    if (this.rejectsRestorePoint !== '') return { refused: this.rejectsRestorePoint };
     return { wallMs, positions: this.logs.map(({ lastSeq: seq }, partition) => ({ partition, epoch, seq })) };
   }
 
@@ -52,17 +52,20 @@ export class ArchivedLogs {
    * gap.
    */
   fault(): string {
-    for (const mark of this.marks) {
-      const own = this.marks.filter(({ number }) => number >= mark.first && number <= mark.number);
+    for (const restorePoint of this.restorePoints) {
+      const own = this.restorePoints.filter(
+        ({ number }) => number >= restorePoint.first && number <= restorePoint.number,
+      );
       const names = new Set(own.flatMap(({ files }) => files.map(({ name }) => name)));
       const ranges = this.files.filter(({ name }) => names.has(name)).flatMap((file) => file.ranges);
-      for (const [partition, [, seq, sinceSeq]] of mark.partitions.entries()) {
+      for (const [partition, [, seq, sinceSeq]] of restorePoint.partitions.entries()) {
         const missing = missingIn(
           ranges.filter((range) => range.partition === partition),
           sinceSeq,
           seq,
         );
-        if (missing > 0) return `mark ${mark.number}: ${missing} of partition ${partition} is missing`;
+        if (missing > 0)
+          return `mark ${restorePoint.number}: ${missing} of partition ${partition} is missing`;
       }
     }
     return '';
@@ -80,11 +83,11 @@ function missingIn(ranges: Ranges, afterSeq: number, throughSeq: number): number
 /** Maximum number of ranges that the archiver process buffers while it cannot write to the target. */
 const takenInMax = 50;
 
-export class FollowingWorker {
+export class FakeLogArchiveWorker {
   private run = '';
   /** Whether the archiver process is still retrying the upload of a file. */
   private isStoring = false;
-  private readonly orders: LogArchiveCommand[] = [];
+  private readonly commands: LogArchiveCommand[] = [];
   /**
    * By partition, the last position sent to the archiver process. `ranges` holds the part not yet in a file.
    */
@@ -94,13 +97,13 @@ export class FollowingWorker {
 
   constructor(private readonly logs: ArchivedLogs) {}
 
-  take(order: LogArchiveCommand): void {
-    this.orders.push(order);
+  take(command: LogArchiveCommand): void {
+    this.commands.push(command);
   }
 
   /** Drops pending commands, as when another controller takes over. */
   leave(): void {
-    this.orders.length = 0;
+    this.commands.length = 0;
   }
 
   /** Discards all state, as when the worker is killed. */
@@ -116,34 +119,34 @@ export class FollowingWorker {
   work(): LogArchiveReport[] {
     const gaps = [...this.followed.keys()].flatMap((partition) => this.read(partition));
     if (this.isStoring) return [...gaps, ...this.seal()];
-    const order = this.orders.shift();
-    if (order === undefined) return gaps;
-    this.run = order.run;
-    return [...gaps, ...this.answer(order)];
+    const command = this.commands.shift();
+    if (command === undefined) return gaps;
+    this.run = command.run;
+    return [...gaps, ...this.answer(command)];
   }
 
-  private answer(order: LogArchiveCommand): LogArchiveReport[] {
-    switch (order.type) {
+  private answer(command: LogArchiveCommand): LogArchiveReport[] {
+    switch (command.type) {
       case 'follow':
-        return order.items.map(({ partition, seq, takesGap }) => {
+        return command.items.map(({ partition, seq, takesGap }) => {
           if (this.logs.of(partition).baseSeq > seq && !takesGap)
-            return { type: 'short', run: order.run, partitions: [partition] };
+            return { type: 'short', run: command.run, partitions: [partition] };
           const sentSeq = Math.max(seq, this.logs.of(partition).baseSeq);
           this.followed.set(partition, sentSeq);
-          return { type: 'following', run: order.run, items: [{ partition, seq: sentSeq }] };
+          return { type: 'following', run: command.run, items: [{ partition, seq: sentSeq }] };
         });
       case 'seal':
         return this.seal();
       case 'mark':
-        return [this.write(order)];
+        return [this.write(command)];
       case 'checkedMark':
-        if (order.continues && this.logs.marks.at(-1)?.number !== order.number - 1)
-          return [{ type: 'broken', run: order.run, number: order.number }];
-        return [this.write(order)];
+        if (command.continues && this.logs.restorePoints.at(-1)?.number !== command.number - 1)
+          return [{ type: 'broken', run: command.run, number: command.number }];
+        return [this.write(command)];
       case 'findLatest':
-        return [this.look(order.run)];
+        return [this.poll(command.run)];
       case 'gather':
-        return this.gather(order.run);
+        return this.gather(command.run);
       case 'end':
         return [];
     }
@@ -163,7 +166,7 @@ export class FollowingWorker {
   private seal(): LogArchiveReport[] {
     const { ranges } = this;
     if (ranges.length === 0) return [];
-    this.isStoring = this.logs.isAway;
+    this.isStoring = this.logs.isUnreachable;
     if (this.isStoring) return [{ type: 'delayed', run: this.run, reason: 'no answer' }];
     this.ranges = [];
     const name = `file-${this.logs.files.length}`;
@@ -181,14 +184,20 @@ export class FollowingWorker {
   }
 
   private write({ run, number, content }: LogArchiveCommandOf<'mark' | 'checkedMark'>): LogArchiveReport {
-    this.logs.marks.push(parseRestorePoint(Buffer.from(content).toString()));
+    this.logs.restorePoints.push(parseRestorePoint(Buffer.from(content).toString()));
     return { type: 'marked', run, number, reason: '' };
   }
 
-  private look(run: string): LogArchiveReport {
-    const mark = this.logs.marks.at(-1);
-    if (mark === undefined) return { type: 'latest', run, reason: '', number: 0, newest: null };
-    const partitions = mark.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq }));
-    return { type: 'latest', run, reason: '', number: mark.number, newest: { ...mark, partitions } };
+  private poll(run: string): LogArchiveReport {
+    const restorePoint = this.logs.restorePoints.at(-1);
+    if (restorePoint === undefined) return { type: 'latest', run, reason: '', number: 0, newest: null };
+    const partitions = restorePoint.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq }));
+    return {
+      type: 'latest',
+      run,
+      reason: '',
+      number: restorePoint.number,
+      newest: { ...restorePoint, partitions },
+    };
   }
 }

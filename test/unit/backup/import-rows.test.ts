@@ -39,8 +39,8 @@ class Partition {
 
 function returned(partition: Partition, prefix: string, elapsedMs = 0) {
   let ended = 0;
-  const wanted = { prefix: bytes(prefix), elapsedMs, wallMs: 0, onExpired: () => void (ended += 1) };
-  return { rows: [...toImportRows(partition, wanted)], ended };
+  const desired = { prefix: bytes(prefix), elapsedMs, wallMs: 0, onExpired: () => void (ended += 1) };
+  return { rows: [...toImportRows(partition, desired)], ended };
 }
 
 describe('restored keys', () => {

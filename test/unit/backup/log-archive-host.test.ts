@@ -7,7 +7,7 @@ import type { LogArchiverReport, LogArchiverCommand } from '../../../node/backup
 import { createLogger } from '../../../platform/logger.js';
 
 interface Child {
-  told: (message: LogArchiverReport) => void;
+  report: (message: LogArchiverReport) => void;
   ended: (reason: string) => void;
   sent: LogArchiverCommand['type'][];
   isOver: boolean;
@@ -21,7 +21,7 @@ const stored = {
   ranges: [{ partition: 0, afterSeq: 2, throughSeq: 4 }],
 };
 
-class Scene {
+class PlannerFixture {
   readonly children: Child[] = [];
   readonly reports: [controller: string, report: LogArchiveReport][] = [];
   readonly host = new LogArchiveSupervisor({
@@ -29,8 +29,8 @@ class Scene {
     replicas: () => ({ inspect: () => replicas, readHistory: () => undefined }),
     report: (controller, report) => this.reports.push([controller, report]),
     logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
-    startChild: (told, ended) => {
-      const child: Child = { told, ended, sent: [], isOver: false };
+    startChild: (report, ended) => {
+      const child: Child = { report, ended, sent: [], isOver: false };
       this.children.push(child);
       return { send: ({ type }) => child.sent.push(type), end: () => (child.isOver = true) };
     },
@@ -51,51 +51,51 @@ class Scene {
 }
 
 it('stores buffered entries and reports them, with the existing files, to the next controller', () => {
-  const scene = new Scene();
-  scene.follow('first', 'one');
-  expect(scene.last()).toEqual([
+  const fixture = new PlannerFixture();
+  fixture.follow('first', 'one');
+  expect(fixture.last()).toEqual([
     'first',
     { type: 'following', run: 'one', items: [{ partition: 0, seq: 2 }] },
   ]);
-  const [child] = scene.children;
-  child?.told({ type: 'report', report: stored });
-  scene.host.controllerDisconnected('first');
+  const [child] = fixture.children;
+  child?.report({ type: 'report', report: stored });
+  fixture.host.controllerDisconnected('first');
   expect(child?.isOver).toBe(false);
-  scene.gather('second', 'two');
-  expect(scene.last()).toEqual(['second', { ...stored, run: 'two' }]);
+  fixture.gather('second', 'two');
+  expect(fixture.last()).toEqual(['second', { ...stored, run: 'two' }]);
   expect(child?.sent.at(-1)).toBe('gather');
-  child?.told({ type: 'report', report: { type: 'gathered', run: 'one' } });
-  expect(scene.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
-  scene.follow('second', 'two');
-  expect(scene.children).toHaveLength(1);
-  scene.host.handleCommand('second', { type: 'end', run: 'two' });
+  child?.report({ type: 'report', report: { type: 'gathered', run: 'one' } });
+  expect(fixture.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
+  fixture.follow('second', 'two');
+  expect(fixture.children).toHaveLength(1);
+  fixture.host.handleCommand('second', { type: 'end', run: 'two' });
   expect(child?.isOver).toBe(true);
 });
 
 it('discards buffered entries after accepted data loss, and replaces the child process', () => {
-  const scene = new Scene();
-  scene.follow('first', 'one');
-  scene.host.controllerDisconnected('first');
-  scene.gather('second', 'two', 7);
-  expect(scene.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
-  scene.follow('second', 'two');
-  expect(scene.children.map(({ isOver }) => isOver)).toEqual([true, false]);
-  scene.host.handleCommand('second', { type: 'end', run: 'two' });
+  const fixture = new PlannerFixture();
+  fixture.follow('first', 'one');
+  fixture.host.controllerDisconnected('first');
+  fixture.gather('second', 'two', 7);
+  expect(fixture.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
+  fixture.follow('second', 'two');
+  expect(fixture.children.map(({ isOver }) => isOver)).toEqual([true, false]);
+  fixture.host.handleCommand('second', { type: 'end', run: 'two' });
 });
 
 it('reports a log that starts too late, so that other replicas are tried first', () => {
-  const scene = new Scene();
-  scene.follow('first', 'one', false);
-  expect(scene.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
-  scene.host.handleCommand('first', { type: 'end', run: 'one' });
+  const fixture = new PlannerFixture();
+  fixture.follow('first', 'one', false);
+  expect(fixture.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
+  fixture.host.handleCommand('first', { type: 'end', run: 'one' });
 });
 
 it('reports its partitions as lost when the child process exits', () => {
-  const scene = new Scene();
-  scene.follow('first', 'one');
-  scene.children[0]?.ended('SIGKILL');
-  expect(scene.last()).toMatchObject(['first', { type: 'lost', partitions: [0] }]);
-  scene.follow('first', 'one');
-  expect(scene.children).toHaveLength(2);
-  scene.host.handleCommand('first', { type: 'end', run: 'one' });
+  const fixture = new PlannerFixture();
+  fixture.follow('first', 'one');
+  fixture.children[0]?.ended('SIGKILL');
+  expect(fixture.last()).toMatchObject(['first', { type: 'lost', partitions: [0] }]);
+  fixture.follow('first', 'one');
+  expect(fixture.children).toHaveLength(2);
+  fixture.host.handleCommand('first', { type: 'end', run: 'one' });
 });

@@ -2,14 +2,14 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ConsistentCutProvider } from '../../../core/backup/backup-machine.js';
 import { LogArchive, type LogArchiveOptions } from '../../../core/backup/log-archive.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { factsOf, ringAcross } from './fake-backup-workers.js';
-import { ArchivedLogs, FollowingWorker } from './fake-log-archive-workers.js';
+import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
+import { ArchivedLogs, FakeLogArchiveWorker } from './fake-log-archive-workers.js';
 
 afterEach(() => enableAllRules());
 
 const ids = ['a', 'b', 'c', 'd'];
 const partitionCount = 6;
-const record = ringAcross(ids, partitionCount);
+const record = buildRingAcross(ids, partitionCount);
 
 /** Returns a deterministic pseudorandom generator of integers below a given limit. */
 function numbers(seed: number): (below: number) => number {
@@ -21,16 +21,16 @@ function numbers(seed: number): (below: number) => number {
 }
 
 /** A log archive under successive controllers, with workers whose logs keep growing. */
-class Story {
-  readonly facts = factsOf(record, ids);
+class Scenario {
+  readonly input = buildSelectionInput(record, ids);
   readonly logs = new ArchivedLogs(partitionCount);
-  readonly workers = new Map(ids.map((id) => [id, new FollowingWorker(this.logs)]));
+  readonly workers = new Map(ids.map((id) => [id, new FakeLogArchiveWorker(this.logs)]));
   archive: LogArchive;
   now = 0;
   private run = 0;
 
   constructor() {
-    for (const { replicas } of this.facts.workers.all())
+    for (const { replicas } of this.input.workers.all())
       for (const replica of replicas.values()) replica.lastSeq = 1e9;
     this.archive = this.newController();
   }
@@ -38,21 +38,24 @@ class Story {
   newController(change: Partial<LogArchiveOptions> = {}): LogArchive {
     this.run += 1;
     for (const worker of this.workers.values()) worker.leave();
-    const mark: ConsistentCutProvider = { begin: () => undefined, tick: () => this.logs.takeMark(this.now) };
+    const restorePoint: ConsistentCutProvider = {
+      begin: () => undefined,
+      tick: () => this.logs.takeCut(this.now),
+    };
     const place = { run: `run-${this.run}`, target: '{}', directory: 'c/life', release: '0' };
-    this.archive = new LogArchive({ ...place, branch: 0, everyMs: 1_000, cut: mark, ...change });
+    this.archive = new LogArchive({ ...place, branch: 0, everyMs: 1_000, cut: restorePoint, ...change });
     return this.archive;
   }
 
   tick(passedMs = 250): void {
     this.now += passedMs;
-    for (const { worker, command: order } of this.archive.tick(this.now, this.facts))
+    for (const { worker, command: order } of this.archive.tick(this.now, this.input))
       this.workers.get(worker)?.take(order);
   }
 
   work(id: string): void {
     for (const report of this.workers.get(id)?.work() ?? [])
-      this.archive.handleReport(id, report, this.now, this.facts);
+      this.archive.handleReport(id, report, this.now, this.input);
   }
 
   lose(id: string): void {
@@ -73,17 +76,17 @@ class Story {
 function faultIn(seeds: number): string {
   for (let seed = 1; seed <= seeds; seed += 1) {
     const next = numbers(seed);
-    const story = new Story();
+    const scenario = new Scenario();
     for (let step = 0; step < 600; step += 1) {
-      story.logs.write(next(partitionCount), next(4));
-      if (next(3) === 0) story.tick();
-      if (next(30) === 0) story.logs.trim(next(partitionCount), next(12));
+      scenario.logs.write(next(partitionCount), next(4));
+      if (next(3) === 0) scenario.tick();
+      if (next(30) === 0) scenario.logs.trim(next(partitionCount), next(12));
       const id = ids[next(ids.length)] ?? '';
-      if (next(40) === 0) story.lose(id);
-      else if (next(150) === 0) story.newController();
-      else story.work(id);
+      if (next(40) === 0) scenario.lose(id);
+      else if (next(150) === 0) scenario.newController();
+      else scenario.work(id);
     }
-    const fault = story.logs.fault();
+    const fault = scenario.logs.fault();
     if (fault !== '') return `seed ${seed}: ${fault}`;
   }
   return '';
@@ -91,12 +94,12 @@ function faultIn(seeds: number): string {
 
 describe('the log archive', () => {
   it('writes a restore point per interval, with no gaps between them', () => {
-    const story = new Story();
-    story.goOn(100);
-    expect(story.logs.marks.length).toBeGreaterThan(10);
-    expect(story.logs.fault()).toBe('');
-    expect(new Set(story.logs.marks.map(({ first }) => first))).toEqual(new Set([1]));
-    expect(story.archive.lossCount).toBe(0);
+    const scenario = new Scenario();
+    scenario.goOn(100);
+    expect(scenario.logs.restorePoints.length).toBeGreaterThan(10);
+    expect(scenario.logs.fault()).toBe('');
+    expect(new Set(scenario.logs.restorePoints.map(({ first }) => first))).toEqual(new Set([1]));
+    expect(scenario.archive.lossCount).toBe(0);
   });
 
   it('never has a restore point with missing entries, despite worker failures and compaction', () => {
@@ -114,45 +117,47 @@ describe('the log archive', () => {
   });
 
   it('continues without a gap under the next controller, even if the logs were compacted', () => {
-    const story = new Story();
-    story.goOn(40);
-    const before = story.logs.marks.length;
-    for (let partition = 0; partition < partitionCount; partition += 1) story.logs.write(partition, 9);
-    for (const id of ids) story.work(id);
-    for (let partition = 0; partition < partitionCount; partition += 1) story.logs.trim(partition, 0);
-    story.newController();
-    story.goOn(40);
-    expect(story.logs.fault()).toBe('');
-    expect(story.logs.marks.length).toBeGreaterThan(before + 2);
-    expect(story.logs.marks.at(-1)?.first).toBe(1);
-    expect(story.logs.marks.map(({ number }) => number)).toEqual(story.logs.marks.map((_, at) => at + 1));
+    const scenario = new Scenario();
+    scenario.goOn(40);
+    const before = scenario.logs.restorePoints.length;
+    for (let partition = 0; partition < partitionCount; partition += 1) scenario.logs.write(partition, 9);
+    for (const id of ids) scenario.work(id);
+    for (let partition = 0; partition < partitionCount; partition += 1) scenario.logs.trim(partition, 0);
+    scenario.newController();
+    scenario.goOn(40);
+    expect(scenario.logs.fault()).toBe('');
+    expect(scenario.logs.restorePoints.length).toBeGreaterThan(before + 2);
+    expect(scenario.logs.restorePoints.at(-1)?.first).toBe(1);
+    expect(scenario.logs.restorePoints.map(({ number }) => number)).toEqual(
+      scenario.logs.restorePoints.map((_, at) => at + 1),
+    );
   });
 
   it('starts a new log range after accepted data loss or a rollback of the cluster', () => {
-    const story = new Story();
-    story.goOn(40);
-    const { length } = story.logs.marks;
-    story.newController({ branch: 7 });
-    story.goOn(40);
-    expect(story.logs.marks.at(-1)).toMatchObject({ first: length + 1, branch: 7, fromEpoch: 20 });
-    const next = story.logs.marks.length;
-    for (const { replicas } of story.facts.workers.all())
+    const scenario = new Scenario();
+    scenario.goOn(40);
+    const { length } = scenario.logs.restorePoints;
+    scenario.newController({ branch: 7 });
+    scenario.goOn(40);
+    expect(scenario.logs.restorePoints.at(-1)).toMatchObject({ first: length + 1, branch: 7, fromEpoch: 20 });
+    const next = scenario.logs.restorePoints.length;
+    for (const { replicas } of scenario.input.workers.all())
       for (const replica of replicas.values()) replica.lastSeq = 1;
-    story.newController({ branch: 7 });
-    story.goOn(40);
-    expect(story.logs.marks.at(-1)).toMatchObject({ first: next + 1 });
+    scenario.newController({ branch: 7 });
+    scenario.goOn(40);
+    expect(scenario.logs.restorePoints.at(-1)).toMatchObject({ first: next + 1 });
   });
 
   it('reports why there is no restore point, and still stores the entries', () => {
-    const story = new Story();
-    story.logs.markRefused = 'partition 3 has no primary';
-    story.goOn(20);
-    expect(story.archive.reason).toBe('Cannot create a restore point: partition 3 has no primary.');
-    expect(story.logs.marks).toEqual([]);
-    expect(story.logs.files.length).toBeGreaterThan(0);
-    story.logs.markRefused = '';
-    story.goOn(20);
-    expect(story.logs.marks.length).toBeGreaterThan(0);
-    expect(story.logs.fault()).toBe('');
+    const scenario = new Scenario();
+    scenario.logs.rejectsRestorePoint = 'partition 3 has no primary';
+    scenario.goOn(20);
+    expect(scenario.archive.reason).toBe('Cannot create a restore point: partition 3 has no primary.');
+    expect(scenario.logs.restorePoints).toEqual([]);
+    expect(scenario.logs.files.length).toBeGreaterThan(0);
+    scenario.logs.rejectsRestorePoint = '';
+    scenario.goOn(20);
+    expect(scenario.logs.restorePoints.length).toBeGreaterThan(0);
+    expect(scenario.logs.fault()).toBe('');
   });
 });

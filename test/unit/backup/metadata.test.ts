@@ -32,7 +32,7 @@ const manifest: Manifest = {
   ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }] },
   files: [{ ...file, kind: 'partition', seq: 1 }],
 };
-const mark: RestorePoint = {
+const restorePoint: RestorePoint = {
   ...{ format: 1, release: '0', number: 1, first: 1, sinceMs: 5, fromEpoch: 1, branch: 0, wallMs: 5 },
   ...{ dataFormat: 2, highestEpoch: 9, partitions: [[1, 50, 0]], files: [file] },
 };
@@ -48,7 +48,7 @@ function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
     [`c/l/backups/i/${file.name}`, 'x'],
     [`c/l/log/${file.name}`, 'x'],
     [paths.manifest, JSON.stringify(manifest)],
-    [paths.mark, JSON.stringify(mark)],
+    [paths.mark, JSON.stringify(restorePoint)],
     [paths[kind], text],
   ]);
   return {
@@ -72,8 +72,8 @@ describe.each([
   },
   {
     kind: 'mark' as const,
-    document: mark,
-    encoded: encodeRestorePoint(mark, 'c/l'),
+    document: restorePoint,
+    encoded: encodeRestorePoint(restorePoint, 'c/l'),
     parse: parseRestorePoint,
   },
 ])('$kind', ({ kind, document, encoded, parse }) => {

@@ -28,15 +28,15 @@ function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'):
  * Builds a contiguous log range with restore points at `instants`. Partition 0 lacks the entries up to
  * `sinceSeq`.
  */
-function stretch(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
-  const marks = instants.map((wallMs) => {
+function range(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
+  const restorePoints = instants.map((wallMs) => {
     return { name: `shop/life/log/marks/${wallMs}.json`, number: wallMs, wallMs };
   });
   const last = instants.at(-1) ?? 0;
   const partitions = [0, 1].map((partition) => [5, last, partition === 0 ? sinceSeq : 0]);
   return {
     directory: 'shop/life',
-    restorePoints: marks,
+    restorePoints: restorePoints,
     last: { wallMs: last, fromEpoch: 8, partitions } as RestorePoint,
   };
 }
@@ -44,12 +44,12 @@ function stretch(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
 const newestAfter = (base: StoredBackup, log: ContiguousLogRange[]) =>
   lastRecoveryPointBefore([base], log, Infinity);
 
-const stretches = [stretch(30, 35, 40, 50), stretch(5, 10, 15, 20)];
+const ranges = [range(30, 35, 40, 50), range(5, 10, 15, 20)];
 const backups = [backup(45), backup(33), backup(25), backup(12)];
 
 describe('the recovery window', () => {
   it('spans from each backup to the last restore point that its log range reaches', () => {
-    expect(listRecoveryWindows(backups, stretches)).toEqual([
+    expect(listRecoveryWindows(backups, ranges)).toEqual([
       { fromMs: 12, toMs: 20 },
       { fromMs: 25, toMs: 25 },
       { fromMs: 33, toMs: 50 },
@@ -57,13 +57,13 @@ describe('the recovery window', () => {
   });
 
   it('provides the last restorable point before a time that is not restorable', () => {
-    const before = (wallMs: number) => lastRecoveryPointBefore(backups, stretches, wallMs)?.wallMs;
+    const before = (wallMs: number) => lastRecoveryPointBefore(backups, ranges, wallMs)?.wallMs;
     expect([11, 17, 22, 30, 44, 99].map(before)).toEqual([undefined, 15, 20, 25, 40, 50]);
   });
 
   it('resolves a time to the latest backup and the latest restore point before it', () => {
     const at = (wallMs: number) => {
-      const found = recoveryPointAt(backups, stretches, wallMs);
+      const found = recoveryPointAt(backups, ranges, wallMs);
       return found === null
         ? null
         : [found.backup.manifest.mark?.wallMs, found.restorePoint?.wallMs, found.wallMs];
@@ -77,20 +77,20 @@ describe('the recovery window', () => {
   });
 
   it('uses the earlier log range if the backup also leads to a later one', () => {
-    const overlapping = [stretch(5, 35, 40), stretch(5, 10, 15, 20)];
+    const overlapping = [range(5, 35, 40), range(5, 10, 15, 20)];
     const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 
   it('extends from the latest backup to the end of its log range', () => {
-    const newest = newestAfter(backup(45), stretches);
-    expect(newest).toMatchObject({ wallMs: 50, restorePoint: { wallMs: 50 } });
-    expect(newestAfter(backup(25), stretches)).toMatchObject({ wallMs: 25, restorePoint: null });
-    expect(newestAfter(backup(60), stretches)).toMatchObject({ wallMs: 60, restorePoint: null });
+    const latest = newestAfter(backup(45), ranges);
+    expect(latest).toMatchObject({ wallMs: 50, restorePoint: { wallMs: 50 } });
+    expect(newestAfter(backup(25), ranges)).toMatchObject({ wallMs: 25, restorePoint: null });
+    expect(newestAfter(backup(60), ranges)).toMatchObject({ wallMs: 60, restorePoint: null });
   });
 
   it('excludes the log after a backup once retention has pruned its start', () => {
-    const { last, ...pruned } = stretch(0, 35, 40, 50);
+    const { last, ...pruned } = range(0, 35, 40, 50);
     expect(
       listRecoveryWindows([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }]),
     ).toEqual([
@@ -106,22 +106,24 @@ describe('the recovery window', () => {
       backup(45, {}, 'shop/other'),
       backup(45, { outcome: 'partial' }),
     ];
-    const marksAfter = () =>
-      others.map((other) => newestAfter(other, [stretch(30, 50)])?.restorePoint?.wallMs);
-    expect(marksAfter()).toEqual([undefined, undefined, undefined, undefined]);
+    const restorePointsAfter = () =>
+      others.map((other) => newestAfter(other, [range(30, 50)])?.restorePoint?.wallMs);
+    expect(restorePointsAfter()).toEqual([undefined, undefined, undefined, undefined]);
     disableRule('replay-without-gaps');
-    expect(marksAfter()).toEqual([50, 50, undefined, undefined]);
+    expect(restorePointsAfter()).toEqual([50, 50, undefined, undefined]);
   });
 });
 
 it('serializes a recovery target so that all workers resolve the same one', () => {
   const { directory } = backup(12);
   const name = 'shop/life/log/marks/15.json';
-  const mark = { name, number: 15, wallMs: 15 };
-  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: mark }))).toEqual({
-    directory,
-    restorePoint: name,
-  });
+  const restorePoint = { name, number: 15, wallMs: 15 };
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: restorePoint }))).toEqual(
+    {
+      directory,
+      restorePoint: name,
+    },
+  );
   expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: null }))).toEqual({
     directory,
     restorePoint: null,

@@ -4,7 +4,7 @@ import { RestoredRingBuilder, type RestoreStep } from '../../../core/control/rin
 import { wallClockToEpoch } from '../../../core/ring/epoch-bounds.js';
 import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { Scene } from '../control/planner-fixture.js';
+import { PlannerFixture } from '../control/planner-fixture.js';
 
 afterEach(enableAllRules);
 
@@ -20,22 +20,22 @@ const shape = { clusterId: 'test', partitionCount: 256, replicationFactor: 3 };
 
 /** A restore into four empty workers whose responses are scripted by the test. */
 class Beginning {
-  readonly scene = new Scene();
-  readonly orders = new Map<string, RestoreRequest>();
+  readonly fixture = new PlannerFixture();
+  readonly commands = new Map<string, RestoreRequest>();
   private now = 0;
   readonly ring = this.newController();
 
   newController(): RestoredRingBuilder {
-    return new RestoredRingBuilder('{}', shape, this.scene.workers, (effect) => {
+    return new RestoredRingBuilder('{}', shape, this.fixture.workers, (effect) => {
       if (effect.type === 'send' && effect.request.type === 'restore')
-        this.orders.set(effect.worker, effect.request);
+        this.commands.set(effect.worker, effect.request);
     });
   }
 
   constructor() {
-    for (const facts of this.scene.workers.all()) {
-      facts.replicas.clear();
-      facts.runId = `run of ${facts.id}`;
+    for (const worker of this.fixture.workers.all()) {
+      worker.replicas.clear();
+      worker.runId = `run of ${worker.id}`;
     }
   }
 
@@ -46,21 +46,21 @@ class Beginning {
 
   /** Responds to the latest request on behalf of every worker. */
   answer(state: (id: string, request: RestoreRequest) => Partial<RestoreState>, ring = this.ring): void {
-    for (const [id, request] of this.orders) {
+    for (const [id, request] of this.commands) {
       const { requestId } = request;
       ring.handleResponse(id, { requestId, failed: '', found, made: null, ...state(id, request) });
     }
   }
 
   /**
-   * Reports that every worker has loaded its assigned partitions. Only the workers selected by `isWhole` also
+   * Reports that every worker has loaded its assigned partitions. Only the workers selected by `isComplete` also
    * report the ID of their new local store.
    */
-  load(ring = this.ring, isWhole: (id: string) => boolean = () => true): void {
+  load(ring = this.ring, isComplete: (id: string) => boolean = () => true): void {
     this.answer((id, { order }) => {
       if (order === null) return {};
       const { epoch, partitions } = order;
-      const storeId = isWhole(id) ? `restored ${id}` : '';
+      const storeId = isComplete(id) ? `restored ${id}` : '';
       return { made: { epoch, partitions, loaded: partitions.length, storeId } };
     }, ring);
   }
@@ -91,7 +91,7 @@ describe('restoring a cluster from a backup', () => {
       expect(epoch).toBe(wallClockToEpoch(wall) + 1_024);
       for (const { id, storeId } of voters) {
         expect(storeId).toBe(`restored ${id}`);
-        expect(beginning.orders.get(id)?.order?.partitions).toContain(partition);
+        expect(beginning.commands.get(id)?.order?.partitions).toContain(partition);
       }
     }
   });
@@ -101,22 +101,32 @@ describe('restoring a cluster from a backup', () => {
     beginning.step();
     beginning.answer(() => ({}));
     beginning.step();
-    const before = beginning.orders.get('a')?.order;
+    const before = beginning.commands.get('a')?.order;
     const next = beginning.newController();
     beginning.step(next);
-    const made = { epoch: before?.epoch ?? 0, partitions: before?.partitions ?? [], loaded: 1, storeId: '' };
-    beginning.answer((id) => (id === 'a' ? { made } : {}), next);
+    const created = {
+      epoch: before?.epoch ?? 0,
+      partitions: before?.partitions ?? [],
+      loaded: 1,
+      storeId: '',
+    };
+    beginning.answer((id) => (id === 'a' ? { made: created } : {}), next);
     beginning.step(next, wall + 60_000);
-    expect(beginning.orders.get('a')?.order).toEqual(before);
+    expect(beginning.commands.get('a')?.order).toEqual(before);
   });
 
   it('restarts a restore that is days old, as the lost cluster may have used its epoch since', () => {
     const beginning = new Beginning();
     beginning.step();
-    const made = { epoch: wallClockToEpoch(wall - 2 * 86_400_000), partitions: [0], loaded: 1, storeId: '' };
-    beginning.answer(() => ({ made }));
+    const created = {
+      epoch: wallClockToEpoch(wall - 2 * 86_400_000),
+      partitions: [0],
+      loaded: 1,
+      storeId: '',
+    };
+    beginning.answer(() => ({ made: created }));
     beginning.step();
-    expect(beginning.orders.get('a')?.order?.epoch).toBe(wallClockToEpoch(wall) + 1_024);
+    expect(beginning.commands.get('a')?.order?.epoch).toBe(wallClockToEpoch(wall) + 1_024);
   });
 
   it('continues with the newer restore if two controllers started concurrently', () => {
@@ -131,20 +141,20 @@ describe('restoring a cluster from a backup', () => {
       beginning.answer(() => ({}), each);
       beginning.step(each, clock);
     }
-    const newer = beginning.orders.get('a')?.order;
+    const newer = beginning.commands.get('a')?.order;
     const partitions = newer?.partitions ?? [];
-    const made = { epoch: newer?.epoch ?? 0, partitions, loaded: 0, storeId: '' };
-    beginning.answer((id) => (id === 'a' ? { made } : {}), ring);
+    const created = { epoch: newer?.epoch ?? 0, partitions, loaded: 0, storeId: '' };
+    beginning.answer((id) => (id === 'a' ? { made: created } : {}), ring);
     beginning.step(ring);
-    expect(beginning.orders.get('b')?.order?.epoch).toBe(made.epoch);
-    expect(made.epoch).toBeGreaterThan(wallClockToEpoch(wall) + 1_024);
+    expect(beginning.commands.get('b')?.order?.epoch).toBe(created.epoch);
+    expect(created.epoch).toBeGreaterThan(wallClockToEpoch(wall) + 1_024);
   });
 
   it('waits for every worker to report that it is empty', () => {
     const beginning = new Beginning();
-    beginning.scene.dead('c', 1);
+    beginning.fixture.dead('c', 1);
     expect(waited(beginning.step())).toBe('c to report their replicas');
-    expect(beginning.orders.size).toBe(0);
+    expect(beginning.commands.size).toBe(0);
   });
 
   it('reports a worker that cannot read the backup, and a clock that is behind', () => {

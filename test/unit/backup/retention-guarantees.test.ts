@@ -6,7 +6,12 @@ import { afterEach, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { MemoryTarget, ModelCluster, type WrittenBackup, type WrittenMark } from './retention-model.js';
+import {
+  MemoryTarget,
+  ModelCluster,
+  type WrittenBackup,
+  type WrittenRestorePoint,
+} from './retention-model.js';
 
 afterEach(enableAllRules);
 
@@ -57,7 +62,7 @@ const someSettings = fc
   });
 
 /** Returns the latest backup of each of the most recent periods that have one. `backups` is oldest first. */
-function promisedBy(keep: RetentionCounts, backups: readonly WrittenBackup[]): WrittenBackup[] {
+function guaranteedBy(keep: RetentionCounts, backups: readonly WrittenBackup[]): WrittenBackup[] {
   const prefix = (length: number) => (atMs: number) => new Date(atMs).toISOString().slice(0, length);
   const monday = (atMs: number) => prefix(10)(atMs - ((new Date(atMs).getUTCDay() + 6) % 7) * dayMs);
   const periods = {
@@ -69,14 +74,14 @@ function promisedBy(keep: RetentionCounts, backups: readonly WrittenBackup[]): W
     yearly: prefix(4),
   };
   return Object.entries(periods).flatMap(([name, periodOf]) => {
-    const newest = [...new Map(backups.map((backup) => [periodOf(backup.atMs), backup])).values()];
-    return newest.reverse().slice(0, keep[name as keyof RetentionCounts]);
+    const latest = [...new Map(backups.map((backup) => [periodOf(backup.atMs), backup])).values()];
+    return latest.reverse().slice(0, keep[name as keyof RetentionCounts]);
   });
 }
 
 class Scenario extends ModelCluster {
   /** The restore points that were usable when they were written. */
-  private readonly restorePoints: WrittenMark[] = [];
+  private readonly restorable: WrittenRestorePoint[] = [];
   /** The backups that no policy governs. */
   private readonly pinned = new Set<WrittenBackup>();
   private outageUntil = 0;
@@ -101,8 +106,8 @@ class Scenario extends ModelCluster {
     if (random(50) === 0)
       this.backUp('', isUp, random(3) === 0 ? 0 : this.target.wallMs + random(90) * dayMs);
     if (isUp) {
-      const mark = this.writeMark();
-      if (this.isRestorable(mark)) this.restorePoints.push(mark);
+      const restorePoint = this.writeRestorePoint();
+      if (this.isRestorable(restorePoint)) this.restorable.push(restorePoint);
     }
     if (!this.backups.slice(before).some(({ isGood }) => isGood)) return;
     for (const backup of this.backups) {
@@ -120,12 +125,19 @@ class Scenario extends ModelCluster {
    * Returns whether a successful backup exists in the restore point's log range, together with all log files
    * from the last restore point before that backup.
    */
-  private isRestorable(mark: WrittenMark): boolean {
+  private isRestorable(restorePoint: WrittenRestorePoint): boolean {
     const base = this.backups.findLast(
-      (backup) => backup.isGood && mark.sinceSeq <= backup.seq && backup.seq <= mark.seq && this.has(backup),
+      (backup) =>
+        backup.isGood &&
+        restorePoint.sinceSeq <= backup.seq &&
+        backup.seq <= restorePoint.seq &&
+        this.has(backup),
     );
     if (base === undefined) return false;
-    const range = this.marks.slice(mark.first - 1, this.marks.lastIndexOf(mark) + 1);
+    const range = this.restorePoints.slice(
+      restorePoint.first - 1,
+      this.restorePoints.lastIndexOf(restorePoint) + 1,
+    );
     const start = range.findLastIndex(({ seq }) => seq <= base.seq);
     return range.slice(Math.max(0, start)).every((needed) => this.has(needed));
   }
@@ -140,16 +152,18 @@ class Scenario extends ModelCluster {
       ...schedules.flatMap(({ name, keep }) =>
         keep === null
           ? []
-          : promisedBy(
+          : guaranteedBy(
               keep,
               good.filter(({ owner }) => owner === name),
             ),
       ),
     ];
     expect({ lostBackups: promised.filter((backup) => !this.has(backup)) }).toEqual({ lostBackups: [] });
-    const points = this.restorePoints.filter(({ atMs }) => atMs >= wallMs - windowMs);
-    expect({ lostPoints: points.filter((mark) => !this.isRestorable(mark)) }).toEqual({ lostPoints: [] });
-    expect(deleted.filter((name) => !name.startsWith(`${this.folder}/`))).toEqual([]);
+    const points = this.restorable.filter(({ atMs }) => atMs >= wallMs - windowMs);
+    expect({ lostPoints: points.filter((restorePoint) => !this.isRestorable(restorePoint)) }).toEqual({
+      lostPoints: [],
+    });
+    expect(deleted.filter((name) => !name.startsWith(`${this.directory}/`))).toEqual([]);
   }
 
   private checkBounds(schedules: readonly Schedule[], windowMs: number): void {
@@ -164,16 +178,22 @@ class Scenario extends ModelCluster {
         backup.atMs < newestGood,
     );
     const counts = schedules.flatMap(({ keep }) => Object.values({ ...keep }));
-    const ranges = new Set(this.marks.filter(({ atMs }) => atMs >= windowStartMs).map(({ first }) => first));
+    const ranges = new Set(
+      this.restorePoints.filter(({ atMs }) => atMs >= windowStartMs).map(({ first }) => first),
+    );
     // Each count applies to its schedule and to the union. The window needs a base per range, and 3 more.
     expect(governed.length).toBeLessThanOrEqual(2 * counts.reduce((a, b) => a + b, 0) + ranges.size + 3);
     // The log reaches back at most one more window before the last backup that precedes the window.
     const base = this.backups.findLast(({ isGood, atMs }) => isGood && atMs <= windowStartMs);
-    const oldMarks = this.marks.filter(({ atMs }) => atMs < (base?.atMs ?? 0) - windowMs - 2.1 * dayMs);
-    const leftOver = oldMarks.slice(0, -4).flatMap((mark) => mark.files.filter((name) => files.has(name)));
+    const oldRestorePoints = this.restorePoints.filter(
+      ({ atMs }) => atMs < (base?.atMs ?? 0) - windowMs - 2.1 * dayMs,
+    );
+    const leftOver = oldRestorePoints
+      .slice(0, -4)
+      .flatMap((restorePoint) => restorePoint.files.filter((name) => files.has(name)));
     expect({ leftOver }).toEqual({ leftOver: [] });
     const expired = [...files].filter(
-      ([name]) => name.startsWith(`${this.folder}/`) && name.endsWith('/expired'),
+      ([name]) => name.startsWith(`${this.directory}/`) && name.endsWith('/expired'),
     );
     expect(expired.filter(([, { changedAtMs }]) => changedAtMs < wallMs - 2 * dayMs)).toEqual([]);
   }
@@ -193,7 +213,7 @@ async function simulate(origin: Settings, clone: Settings, cloneAt: number, seed
   }
 }
 
-const promisesHold = fc.asyncProperty(
+const guaranteesHold = fc.asyncProperty(
   someSettings,
   someSettings,
   fc.nat(steps),
@@ -202,7 +222,7 @@ const promisesHold = fc.asyncProperty(
 );
 
 it('never removes a guaranteed recovery point, and keeps storage bounded', async () => {
-  await fc.assert(promisesHold, { numRuns: 10, endOnFailure: true });
+  await fc.assert(guaranteesHold, { numRuns: 10, endOnFailure: true });
 }, 300_000);
 
 it('loses restore points when base-backup-retained is disabled', async () => {

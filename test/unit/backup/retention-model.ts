@@ -58,7 +58,7 @@ export interface WrittenBackup {
   files: string[];
 }
 
-export interface WrittenMark {
+export interface WrittenRestorePoint {
   atMs: number;
   seq: number;
   /** Number of the first restore point of its log range. The range is complete after position `sinceSeq`. */
@@ -73,7 +73,7 @@ const digest = { bytes: 0, sha256: '0'.repeat(64), rows: 1, partitions: [0] };
 
 export class ModelCluster {
   readonly backups: WrittenBackup[] = [];
-  readonly marks: WrittenMark[] = [];
+  readonly restorePoints: WrittenRestorePoint[] = [];
   /** The backups that still have a KvorumBackup object. */
   private objects: WrittenBackup[] = [];
   private seq = 0;
@@ -83,42 +83,42 @@ export class ModelCluster {
 
   constructor(
     readonly target: MemoryTarget,
-    readonly folder: string,
+    readonly directory: string,
   ) {}
 
   writeSegment(): void {
     this.seq += 1;
     const name = `day/${this.seq}.sqlite.gz`;
-    this.target.write(`${this.folder}/log/${name}`);
+    this.target.write(`${this.directory}/log/${name}`);
     this.segments.push(name);
     this.lastLogWriteMs = this.target.wallMs;
   }
 
   loseLog(): void {
     this.seq += 1;
-    this.range = { first: this.marks.length + 1, sinceSeq: this.seq };
+    this.range = { first: this.restorePoints.length + 1, sinceSeq: this.seq };
   }
 
-  writeMark(): WrittenMark {
-    const { target, folder, seq, range } = this;
+  writeRestorePoint(): WrittenRestorePoint {
+    const { target, directory, seq, range } = this;
     const wallMs = (target.wallMs += minuteMs);
-    const number = this.marks.length + 1;
+    const number = this.restorePoints.length + 1;
     const segments = this.segments.splice(0);
-    const mark: RestorePoint = {
+    const restorePoint: RestorePoint = {
       ...{ format: 1, release: '0', number, first: range.first, sinceMs: 0, fromEpoch: 1, branch: 0, wallMs },
       ...{ dataFormat: 2, highestEpoch: 1, files: segments.map((name) => ({ name, ...digest })) },
       partitions: [[1, seq, range.sinceSeq]],
     };
     const name = restorePointFileName(number, new Date(wallMs).toISOString(), 'a');
-    target.write(`${folder}/log/${name}`, Buffer.from(JSON.stringify(mark)));
-    const files = [name, ...segments].map((file) => `${folder}/log/${file}`);
+    target.write(`${directory}/log/${name}`, Buffer.from(JSON.stringify(restorePoint)));
+    const files = [name, ...segments].map((file) => `${directory}/log/${file}`);
     const written = { atMs: wallMs, seq, ...range, files };
-    this.marks.push(written);
+    this.restorePoints.push(written);
     this.lastLogWriteMs = wallMs;
     return written;
   }
 
-  backUp(owner: string | null, isGood: boolean, keepUntilMs = 0): void {
+  backUp(owner: string | null, isSuccessful: boolean, keepUntilMs = 0): void {
     const { target } = this;
     const begunAtMs = (target.wallMs += minuteMs);
     const atMs = (target.wallMs += minuteMs);
@@ -127,18 +127,18 @@ export class ModelCluster {
     const manifest: Manifest = {
       ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id, reason: '', begunAtMs, endedAtMs: atMs },
       ...{ keepUntilMs, dataFormat: 2, partitionCount: 1, highestEpoch: 1 },
-      outcome: isGood ? 'good' : 'partial',
-      mark: isGood ? { wallMs: atMs } : null,
+      outcome: isSuccessful ? 'good' : 'partial',
+      mark: isSuccessful ? { wallMs: atMs } : null,
       partitions: [{ partition: 0, epoch: 1, seq }],
       files: [{ name: 'rows', kind: 'partition', seq, ...digest }],
     };
     const [rows, manifestFile] = [
-      `${this.folder}/backups/${id}/rows`,
-      `${this.folder}/backups/${id}/manifest.json`,
+      `${this.directory}/backups/${id}/rows`,
+      `${this.directory}/backups/${id}/manifest.json`,
     ];
     target.write(rows);
     target.write(manifestFile, Buffer.from(JSON.stringify(manifest)));
-    const backup = { id, atMs, seq, isGood, owner, keepUntilMs, files: [rows, manifestFile] };
+    const backup = { id, atMs, seq, isGood: isSuccessful, owner, keepUntilMs, files: [rows, manifestFile] };
     this.backups.push(backup);
     if (owner !== null) this.objects.push(backup);
   }
@@ -147,7 +147,7 @@ export class ModelCluster {
     schedules: readonly { name: string; keep: RetentionCounts | null }[],
     logMs: number,
   ): Promise<void> {
-    const { target, folder } = this;
+    const { target, directory } = this;
     const { wallMs } = target;
     const objects = this.objects.map(({ id, owner, keepUntilMs }) => {
       return { schedule: owner ?? '', keepUntilMs, status: { id } };
@@ -159,7 +159,7 @@ export class ModelCluster {
     );
     const { reason, expired } = await pruneBackups(target, {
       run: 'r',
-      directory: folder,
+      directory: directory,
       wallMs,
       busy: '',
       keep,

@@ -105,9 +105,9 @@ describe('retention', () => {
   });
 
   it('keeps a backup until its explicit retention date', () => {
-    const asked = backup(1, 'good', now + 1);
-    expect(left([asked, backup(2, 'good', now - 1), backup(3)], emptyRetentionCounts)).toEqual([
-      asked,
+    const requested = backup(1, 'good', now + 1);
+    expect(left([requested, backup(2, 'good', now - 1), backup(3)], emptyRetentionCounts)).toEqual([
+      requested,
       backup(3),
     ]);
   });
@@ -143,14 +143,18 @@ describe('retention', () => {
   });
 
   it('keeps old log segments that a retained restore point can list', () => {
-    const mark = (day: number) => {
+    const restorePoint = (day: number) => {
       const changedAtMs = start + day * dayMs;
       return { name: restorePointFileName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
     };
     const segment = (day: number) => ({ name: `segment-${day}`, changedAtMs: start + day * dayMs });
-    const files = [...[1, 2, 3, 4, 20].map(mark), ...[0.5, 1.5, 2.5, 3.5, 4.5].map(segment)];
-    const marks = [1, 2, 3].map((day) => mark(day).name);
-    expect(planLogDeletion(files, start + 19 * dayMs)).toEqual([...marks, 'segment-0.5', 'segment-1.5']);
+    const files = [...[1, 2, 3, 4, 20].map(restorePoint), ...[0.5, 1.5, 2.5, 3.5, 4.5].map(segment)];
+    const restorePoints = [1, 2, 3].map((day) => restorePoint(day).name);
+    expect(planLogDeletion(files, start + 19 * dayMs)).toEqual([
+      ...restorePoints,
+      'segment-0.5',
+      'segment-1.5',
+    ]);
     expect(planLogDeletion(files, start + dayMs + deletionGracePeriodMs)).toEqual([]);
   });
 
@@ -165,13 +169,13 @@ describe('retention', () => {
   });
 
   it('deletes files two days after their manifest expired, or after upload if there was none', () => {
-    const facts = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
-    expect(isDeletionDue(facts, 100 + deletionGracePeriodMs - 1)).toBe(false);
-    expect(isDeletionDue(facts, 100 + deletionGracePeriodMs)).toBe(true);
-    expect(isDeletionDue({ ...facts, expiredAtMs: null }, 50 + deletionGracePeriodMs)).toBe(true);
-    expect(isDeletionDue({ ...facts, hasManifest: true }, 100 + 9 * deletionGracePeriodMs)).toBe(false);
+    const input = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
+    expect(isDeletionDue(input, 100 + deletionGracePeriodMs - 1)).toBe(false);
+    expect(isDeletionDue(input, 100 + deletionGracePeriodMs)).toBe(true);
+    expect(isDeletionDue({ ...input, expiredAtMs: null }, 50 + deletionGracePeriodMs)).toBe(true);
+    expect(isDeletionDue({ ...input, hasManifest: true }, 100 + 9 * deletionGracePeriodMs)).toBe(false);
     disableRule('files-outlive-manifest');
-    expect(isDeletionDue(facts, 101)).toBe(true);
+    expect(isDeletionDue(input, 101)).toBe(true);
   });
 });
 

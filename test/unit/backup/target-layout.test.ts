@@ -38,9 +38,9 @@ it('groups log files by day, and encodes number and time in restore point names'
   const isoTime = '2026-12-18T14:03:07.812Z';
   const file = logFileName(isoTime, 'worker/2', 'ab12', 3);
   expect(file).toBe('2026-12-18/14-03-07-worker_2-ab12-3.sqlite.gz');
-  const mark = restorePointFileName(42, isoTime, 'ab12');
-  expect([isSafePath(file), isSafePath(mark)]).toEqual([true, true]);
-  expect(parseRestorePointFileName(`c/life/log/${mark}`)).toEqual({ number: 42, isoTime });
+  const restorePoint = restorePointFileName(42, isoTime, 'ab12');
+  expect([isSafePath(file), isSafePath(restorePoint)]).toEqual([true, true]);
+  expect(parseRestorePointFileName(`c/life/log/${restorePoint}`)).toEqual({ number: 42, isoTime });
   expect(parseRestorePointFileName(file)).toBeNull();
 });
 
@@ -73,7 +73,7 @@ it('rejects a truncated or invalid manifest with a descriptive message', () => {
   };
   const text = JSON.stringify(manifest);
   expect(parseManifest(text)).toEqual(manifest);
-  const refusal = (changed: string) => {
+  const rejection = (changed: string) => {
     try {
       parseManifest(changed);
       return '';
@@ -81,8 +81,8 @@ it('rejects a truncated or invalid manifest with a descriptive message', () => {
       return error instanceof InvalidMetadataError ? error.message : 'another error';
     }
   };
-  expect(refusal(text.slice(0, -1))).toContain('truncated');
-  expect(refusal(JSON.stringify({ ...manifest, format: 2 }))).toContain('format 2');
-  expect(refusal(JSON.stringify({ ...manifest, files: [{ ...file, name: '../a' }] }))).toContain('files');
-  expect(refusal(JSON.stringify({ ...manifest, mark: {} }))).toContain('mark');
+  expect(rejection(text.slice(0, -1))).toContain('truncated');
+  expect(rejection(JSON.stringify({ ...manifest, format: 2 }))).toContain('format 2');
+  expect(rejection(JSON.stringify({ ...manifest, files: [{ ...file, name: '../a' }] }))).toContain('files');
+  expect(rejection(JSON.stringify({ ...manifest, mark: {} }))).toContain('mark');
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { ConsistentCut } from '../../../core/backup/consistent-cut.js';
-import { checkMarks } from '../../simulation/checkers/consistent-cuts.js';
+import { checkConsistentCuts } from '../../simulation/checkers/consistent-cuts.js';
 import { at, put } from './calls.js';
 
 /** Writes to one key in each of two partitions. */
@@ -10,18 +10,18 @@ const history = [
   put(4, 5, 'c', at(2)),
 ];
 
-function mark(...seqs: number[]): ConsistentCut {
+function cut(...seqs: number[]): ConsistentCut {
   return { wallMs: 0, positions: seqs.map((seq, partition) => ({ partition, epoch: 1, seq })) };
 }
 
 describe('the consistent cut checker', () => {
   it('accepts a cut that includes every write acknowledged before an included one', () => {
-    expect(checkMarks(history, [mark(0, 0), mark(1, 0), mark(1, 1), mark(2, 1)])).toBeUndefined();
+    expect(checkConsistentCuts(history, [cut(0, 0), cut(1, 0), cut(1, 1), cut(2, 1)])).toBeUndefined();
   });
 
   it('finds a cut that includes a write but lacks an earlier one', () => {
-    expect(checkMarks(history, [mark(2, 0)])).toMatch(/has 1-2 of k .* lacks 1-1 of other/);
-    expect(checkMarks(history, [mark(0, 1)])).toMatch(/has 1-1 of other .* lacks 1-1 of k/);
+    expect(checkConsistentCuts(history, [cut(2, 0)])).toMatch(/has 1-2 of k .* lacks 1-1 of other/);
+    expect(checkConsistentCuts(history, [cut(0, 1)])).toMatch(/has 1-1 of other .* lacks 1-1 of k/);
   });
 
   it('dates a retried request from its first attempt', () => {
@@ -29,6 +29,6 @@ describe('the consistent cut checker', () => {
     const lostTry = put(0, Infinity, 'a', { type: 'unknown' }, extras);
     const tries = [lostTry, put(6, 7, 'a', at(1), extras)];
     const other = { ...put(2, 3, 'b', at(1), { key: 'other' }), partition: 1 };
-    expect(checkMarks([...tries, other], [mark(1, 0)])).toBeUndefined();
+    expect(checkConsistentCuts([...tries, other], [cut(1, 0)])).toBeUndefined();
   });
 });

@@ -3,7 +3,10 @@ import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
 import { keyBytes } from '../../simulation/client.js';
-import { ProtocolInvariants, type ReplicaBelief } from '../../simulation/checkers/protocol-invariants.js';
+import {
+  ProtocolInvariants,
+  type ReplicaMemoryState,
+} from '../../simulation/checkers/protocol-invariants.js';
 import type { LogView } from '../../simulation/storage/storage-engine.js';
 
 const voters = ['w1', 'w2', 'w3'].map((id) => ({ id, storeId: `store-${id}` }));
@@ -64,7 +67,7 @@ function committedTwo(mayRepeat?: (idempotencyKey: string) => boolean): Protocol
 }
 
 const run = { id: 'w1', storeId: 'store-w1', bootCount: 1, runId: 'run-1' };
-const belief: ReplicaBelief = {
+const state: ReplicaMemoryState = {
   partition: 0,
   servingEpoch: 1,
   promisedEpoch: 1,
@@ -81,7 +84,7 @@ describe('the protocol invariant checker', () => {
     expect(checker.isCommitted(0, { epoch: 1, seq: 2 })).toBe(true);
     expect(checker.isCommitted(0, { epoch: 1, seq: 3 })).toBe(false);
     checker.applied('store-w1', 0, [entry(1, 1), entry(1, 2)]);
-    checker.believed(run, belief);
+    checker.observeMemoryState(run, state);
     checker.ringSwapped(ring(2, record(1, 1)), ring(3, record(1, 2)));
     for (const id of ['w2', 'w3']) checker.logWritten(`store-${id}`, 0, view(2, 2), []);
     checker.ringSwapped(ring(3, record(1, 2)), ring(4, record(2, 2, 'w2')));
@@ -100,12 +103,12 @@ describe('the protocol invariant checker', () => {
     [
       'a commit position that no majority holds',
       /commit position is 3/,
-      (checker) => checker.believed(run, { ...belief, commitSeq: 3 }),
+      (checker) => checker.observeMemoryState(run, { ...state, commitSeq: 3 }),
     ],
     [
       'more applied than committed',
       /applied 2 beyond the commit position 1/,
-      (checker) => checker.believed(run, { ...belief, commitSeq: 1 }),
+      (checker) => checker.observeMemoryState(run, { ...state, commitSeq: 1 }),
     ],
     [
       'an entry applied that is not committed',
@@ -152,24 +155,24 @@ describe('the protocol invariant checker', () => {
     [
       'a primary that serves below its promise',
       /below its promise/,
-      (checker) => checker.believed(run, { ...belief, promisedEpoch: 2 }),
+      (checker) => checker.observeMemoryState(run, { ...state, promisedEpoch: 2 }),
     ],
     [
       'serving in an epoch that is not in the ring',
       /not in the ring/,
-      (checker) => checker.believed(run, { ...belief, servingEpoch: 2, promisedEpoch: 2 }),
+      (checker) => checker.observeMemoryState(run, { ...state, servingEpoch: 2, promisedEpoch: 2 }),
     ],
     [
       'serving under another boot count',
       /has a different primary/,
-      (checker) => checker.believed({ ...run, bootCount: 2 }, belief),
+      (checker) => checker.observeMemoryState({ ...run, bootCount: 2 }, state),
     ],
     [
       'two primaries in one epoch',
       /two primaries/,
       (checker) => {
-        checker.believed(run, belief);
-        checker.believed({ ...run, runId: 'run-2' }, belief);
+        checker.observeMemoryState(run, state);
+        checker.observeMemoryState({ ...run, runId: 'run-2' }, state);
       },
     ],
     [

@@ -1,24 +1,26 @@
 import { describe, expect, it } from '@jest/globals';
-import { checkVersionsAcrossLives } from '../../simulation/checkers/version-uniqueness.js';
+import { checkVersionUniqueness } from '../../simulation/checkers/version-uniqueness.js';
 import { at, put, read, remove } from './calls.js';
 
-const told = [put(0, 1, 'a', at(7)), remove(2, 3, at(8))];
+const observed = [put(0, 1, 'a', at(7)), remove(2, 3, at(8))];
 
 describe('the checker of versions across a restore', () => {
   it('accepts new versions, and a restored version with its original value', () => {
     expect(
-      checkVersionsAcrossLives(told, [read(5, 6, ['a', at(7)]), put(7, 8, 'b', at(8, 2))]),
+      checkVersionUniqueness(observed, [read(5, 6, ['a', at(7)]), put(7, 8, 'b', at(8, 2))]),
     ).toBeUndefined();
   });
 
   it('finds a version of a put or delete that is reused for another value', () => {
-    expect(checkVersionsAcrossLives(told, [put(5, 6, 'b', at(7))])).toMatch(/version 1-7 was k=a and is k=b/);
-    expect(checkVersionsAcrossLives(told, [read(5, 6, ['b', at(7)])])).toMatch(/version 1-7/);
-    expect(checkVersionsAcrossLives(told, [put(5, 6, 'b', at(8))])).toMatch(/version 1-8/);
+    expect(checkVersionUniqueness(observed, [put(5, 6, 'b', at(7))])).toMatch(
+      /version 1-7 was k=a and is k=b/,
+    );
+    expect(checkVersionUniqueness(observed, [read(5, 6, ['b', at(7)])])).toMatch(/version 1-7/);
+    expect(checkVersionUniqueness(observed, [put(5, 6, 'b', at(8))])).toMatch(/version 1-8/);
   });
 
   it('finds a version that is reused for another key of the partition', () => {
     const other = put(5, 6, 'a', at(7), { key: 'other' });
-    expect(checkVersionsAcrossLives(told, [other])).toMatch(/was k=a and is other=a/);
+    expect(checkVersionUniqueness(observed, [other])).toMatch(/was k=a and is other=a/);
   });
 });

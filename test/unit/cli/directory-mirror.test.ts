@@ -33,9 +33,9 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
   const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: 'max' }), async (steps) => {
     const directory = mkdtempSync(path.join(root, 'run-'));
     const store = new Map<string, string>();
-    let folder = await DirectoryMirror.open(directory, 'cfg/');
+    let dir = await DirectoryMirror.open(directory, 'cfg/');
     const put = (name: string) =>
-      folder.apply({
+      dir.apply({
         type: 'put',
         key: `cfg/${name}`,
         value: Buffer.from(store.get(name) ?? ''),
@@ -48,13 +48,13 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
       needsListing ||= delivery !== 'event';
       if (delivery === 'missed') continue;
       if (needsListing) {
-        if (delivery === 'restart') folder = await DirectoryMirror.open(directory, 'cfg/');
-        else await folder.apply({ type: 'reset' });
+        if (delivery === 'restart') dir = await DirectoryMirror.open(directory, 'cfg/');
+        else await dir.apply({ type: 'reset' });
         for (const listed of [...store.keys()].sort()) await put(listed);
-        await folder.apply({ type: 'synced' });
+        await dir.apply({ type: 'synced' });
         needsListing = false;
       } else if (type === 'put') await put(name);
-      else await folder.apply({ type: 'delete', key: `cfg/${name}`, version: '', expired: false });
+      else await dir.apply({ type: 'delete', key: `cfg/${name}`, version: '', expired: false });
       const isFile = (key: string) => ![...store.keys()].some((other) => other.startsWith(`${key}/`));
       expect(filesIn(directory)).toEqual(Object.fromEntries([...store].filter(([key]) => isFile(key))));
     }

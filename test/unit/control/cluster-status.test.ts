@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import type { ClusterStatus } from '../../../core/control/status/cluster-status.js';
-import { expectFull, expectIntact, settledCluster } from './expectations.js';
+import { expectFullyReplicated, expectIntact, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 
 function statusOf(cluster: FakeCluster): ClusterStatus {
@@ -60,7 +60,7 @@ describe('a partition with no serving primary', () => {
     expect(cluster.writeAll()).toBe(0);
     expect(statusOf(cluster).partitions.withoutQuorum).toBe(cluster.partitionCount);
     cluster.heal();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expect(statusOf(cluster).partitions.withoutQuorum).toBe(0);
   });
 
@@ -109,7 +109,7 @@ describe('the default replication factor', () => {
     for (const id of ['w1', 'w2', 'w3']) cluster.addWorker(id);
     cluster.run(1_000);
     expect(cluster.document?.replicationFactor).toBe(3);
-    expectFull(cluster, 120_000);
+    expectFullyReplicated(cluster, 120_000);
     expectIntact(cluster);
     expect(statusOf(cluster)).toMatchObject({
       message: 'fully replicated',

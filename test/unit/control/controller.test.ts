@@ -2,7 +2,13 @@
 import { describe, expect, it } from '@jest/globals';
 import { formatPermanentFailure } from '../../../core/backup/restore-message.js';
 import { emptyPartitionCounts } from '../../../core/control/status/cluster-status.js';
-import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
+import {
+  expectFullyReplicated,
+  expectIntact,
+  countVoterRoles,
+  countPrimaryRoles,
+  settledCluster,
+} from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 
 describe('the initial ring', () => {
@@ -24,7 +30,7 @@ describe('the initial ring', () => {
     expect(cluster.document).toBeNull();
     expect(cluster.controllers.get('c1')?.status().waitingFor).toContain('3 of 5 workers');
     cluster.worker('w2').start();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
   });
 
   it.each([
@@ -53,7 +59,7 @@ describe('the initial ring', () => {
     const cluster = new FakeCluster();
     cluster.startController('c1');
     cluster.startController('c2');
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     cluster.run(5_000);
     expectIntact(cluster);
   });
@@ -63,10 +69,10 @@ describe('a worker that crashes', () => {
   it('has its primaries failed over without data loss', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
-    const served = () => primaries(cluster, 'w1') === 0;
-    const took = cluster.runUntil(served, 10_000);
-    expect(took).toBeGreaterThan(0);
-    expect(took).toBeLessThan(1_100);
+    const served = () => countPrimaryRoles(cluster, 'w1') === 0;
+    const elapsed = cluster.runUntil(served, 10_000);
+    expect(elapsed).toBeGreaterThan(0);
+    expect(elapsed).toBeLessThan(1_100);
     cluster.run(200);
     expectIntact(cluster);
   });
@@ -75,9 +81,9 @@ describe('a worker that crashes', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(4_000);
-    expect(holders(cluster, 'w1')).toBeGreaterThan(0);
-    expectFull(cluster);
-    expect(holders(cluster, 'w1')).toBe(0);
+    expect(countVoterRoles(cluster, 'w1')).toBeGreaterThan(0);
+    expectFullyReplicated(cluster);
+    expect(countVoterRoles(cluster, 'w1')).toBe(0);
     expectIntact(cluster);
   });
 
@@ -85,14 +91,14 @@ describe('a worker that crashes', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(1_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     cluster.writeAll();
     cluster.worker('w1').start();
     cluster.run(2_000);
-    expectFull(cluster, 120_000);
+    expectFullyReplicated(cluster, 120_000);
     cluster.run(20_000);
-    expect(holders(cluster, 'w1')).toBeGreaterThan(8);
-    expect(primaries(cluster, 'w1')).toBeGreaterThan(1);
+    expect(countVoterRoles(cluster, 'w1')).toBeGreaterThan(8);
+    expect(countPrimaryRoles(cluster, 'w1')).toBeGreaterThan(1);
     expectIntact(cluster);
   });
 
@@ -103,7 +109,7 @@ describe('a worker that crashes', () => {
     worker.kill();
     worker.start();
     cluster.run(4_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     cluster.document?.partitions.forEach((partition, index) => {
       const old = before?.partitions[index];
       if (old?.primary.id === 'w2') expect(partition.epoch).toBeGreaterThan(old.epoch);
@@ -118,8 +124,8 @@ describe('a worker that crashes', () => {
     worker.kill();
     worker.start({ wiped: true });
     cluster.run(2_000);
-    expectFull(cluster);
-    expect(holders(cluster, 'w2')).toBeGreaterThan(0);
+    expectFullyReplicated(cluster);
+    expect(countVoterRoles(cluster, 'w2')).toBeGreaterThan(0);
     for (const { voters } of cluster.document?.partitions ?? []) {
       for (const voter of voters) expect(voter.storeId).toBe(cluster.worker(voter.id).storeId);
     }
@@ -140,7 +146,7 @@ describe('multiple worker failures', () => {
     cluster.run(6_000);
     expectIntact(cluster);
     cluster.worker('w1').start();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -161,7 +167,7 @@ describe('multiple worker failures', () => {
     cluster.run(2_000);
     for (const worker of cluster.workers.values()) worker.start();
     cluster.run(8_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 });
@@ -173,7 +179,7 @@ describe('other replication factors', () => {
     worker.kill();
     worker.start({ wiped: true });
     cluster.run(10_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -181,8 +187,8 @@ describe('other replication factors', () => {
     const cluster = settledCluster({ replicationFactor: 2 });
     cluster.worker('w1').kill();
     cluster.run(10_000);
-    expectFull(cluster);
-    expect(holders(cluster, 'w1')).toBe(0);
+    expectFullyReplicated(cluster);
+    expect(countVoterRoles(cluster, 'w1')).toBe(0);
     expectIntact(cluster);
   });
 
@@ -193,8 +199,8 @@ describe('other replication factors', () => {
     cluster.run(5_000);
     cluster.desiredState('w2', 'remove');
     cluster.run(20_000);
-    expectFull(cluster);
-    expect(holders(cluster, 'w2')).toBe(0);
+    expectFullyReplicated(cluster);
+    expect(countVoterRoles(cluster, 'w2')).toBe(0);
     expectIntact(cluster);
   });
 
@@ -205,7 +211,7 @@ describe('other replication factors', () => {
     cluster.run(3_000);
     expectIntact(cluster);
     cluster.run(5_000);
-    expectFull(cluster, 120_000);
+    expectFullyReplicated(cluster, 120_000);
     expectIntact(cluster);
   });
 });
@@ -222,7 +228,7 @@ describe('changing the replication factor', () => {
     cluster.startController('c2');
     const all = () => cluster.document?.partitions.every(({ voters }) => voters.length === after) ?? false;
     expect(cluster.runUntil(all, 120_000)).toBeGreaterThan(0);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 });
@@ -242,7 +248,7 @@ describe('the count of under-replicated partitions', () => {
       const seen = counts(cluster);
       settling = Math.max(settling, seen.settling);
       expect(seen.underReplicated - seen.settling).toBe(0);
-      return holders(cluster, 'w2') === 0;
+      return countVoterRoles(cluster, 'w2') === 0;
     }, 60_000);
     expect(gone).toBeGreaterThan(0);
     expect(settling).toBeGreaterThan(0);
@@ -264,21 +270,21 @@ describe('the count of under-replicated partitions', () => {
 describe('desired worker state and worker health', () => {
   it('a worker marked for restart hands over its primaries and keeps its replicas', () => {
     const cluster = settledCluster();
-    const held = holders(cluster, 'w1');
+    const held = countVoterRoles(cluster, 'w1');
     cluster.desiredState('w1', 'restart');
     cluster.run(5_000);
-    expect(primaries(cluster, 'w1')).toBe(0);
-    expect(holders(cluster, 'w1')).toBe(held);
+    expect(countPrimaryRoles(cluster, 'w1')).toBe(0);
+    expect(countVoterRoles(cluster, 'w1')).toBe(held);
     cluster.desiredState('w1', 'stay');
     cluster.run(10_000);
-    expect(primaries(cluster, 'w1')).toBeGreaterThan(0);
+    expect(countPrimaryRoles(cluster, 'w1')).toBeGreaterThan(0);
     expectIntact(cluster);
   });
 
   it('a worker that is shutting down hands over its primaries immediately', () => {
     const cluster = settledCluster();
     cluster.worker('w1').leaving = true;
-    expect(cluster.runUntil(() => primaries(cluster, 'w1') === 0, 3_000)).toBeGreaterThan(0);
+    expect(cluster.runUntil(() => countPrimaryRoles(cluster, 'w1') === 0, 3_000)).toBeGreaterThan(0);
     cluster.run(200);
     expectIntact(cluster);
   });
@@ -286,12 +292,12 @@ describe('desired worker state and worker health', () => {
   it('a worker marked for removal is drained, then removed from the ring', () => {
     const cluster = settledCluster();
     cluster.desiredState('w1', 'remove');
-    expect(cluster.runUntil(() => holders(cluster, 'w1') === 0, 60_000)).toBeGreaterThan(0);
+    expect(cluster.runUntil(() => countVoterRoles(cluster, 'w1') === 0, 60_000)).toBeGreaterThan(0);
     expect(cluster.document?.members.w1?.state).toBe('draining');
     cluster.desiredState('w1', 'gone');
     cluster.run(2_000);
     expect(cluster.document?.members.w1).toBeUndefined();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -314,9 +320,9 @@ describe('desired worker state and worker health', () => {
       cluster.writeAll();
     }
     expect(copies).toBe(cluster.limits.maxConcurrentTransfers);
-    expectFull(cluster);
-    expect(holders(cluster, 'w9')).toBeGreaterThan(7);
-    expect(primaries(cluster, 'w9')).toBeGreaterThan(1);
+    expectFullyReplicated(cluster);
+    expect(countVoterRoles(cluster, 'w9')).toBeGreaterThan(7);
+    expect(countPrimaryRoles(cluster, 'w9')).toBeGreaterThan(1);
     expectIntact(cluster);
   });
 
@@ -329,17 +335,17 @@ describe('desired worker state and worker health', () => {
     expect(cluster.controllers.get('c1')?.status().partitions.underReplicated).toBe(1);
     cluster.worker('w1').corrupt.clear();
     cluster.run(1_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
   it('a worker with a full disk has no primaries', () => {
     const cluster = settledCluster();
     cluster.worker('w1').diskFull = true;
-    expect(cluster.runUntil(() => primaries(cluster, 'w1') === 0, 5_000)).toBeGreaterThan(0);
+    expect(cluster.runUntil(() => countPrimaryRoles(cluster, 'w1') === 0, 5_000)).toBeGreaterThan(0);
     cluster.worker('w1').diskFull = false;
     cluster.run(10_000);
-    expect(primaries(cluster, 'w1')).toBeGreaterThan(0);
+    expect(countPrimaryRoles(cluster, 'w1')).toBeGreaterThan(0);
     expectIntact(cluster);
   });
 });
@@ -348,20 +354,20 @@ describe('during a network partition, the controller', () => {
   it('moves the primaries of a worker that reaches the controller but not its followers', () => {
     const cluster = settledCluster();
     for (const id of ['w0', 'w2', 'w3']) cluster.cut('w1', id);
-    expect(cluster.runUntil(() => primaries(cluster, 'w1') === 0, 10_000)).toBeGreaterThan(0);
+    expect(cluster.runUntil(() => countPrimaryRoles(cluster, 'w1') === 0, 10_000)).toBeGreaterThan(0);
     cluster.run(500);
     expectIntact(cluster);
     cluster.heal();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
   it('keeps the primaries of a worker that only it cannot reach, and relays through other workers', () => {
     const cluster = settledCluster();
-    const before = primaries(cluster, 'w1');
+    const before = countPrimaryRoles(cluster, 'w1');
     cluster.cut('c1', 'w1');
     cluster.run(10_000);
-    expect(primaries(cluster, 'w1')).toBe(before);
+    expect(countPrimaryRoles(cluster, 'w1')).toBe(before);
     cluster.worker('w2').kill();
     cluster.run(3_000);
     expectIntact(cluster);
@@ -387,12 +393,12 @@ describe('during a network partition, the controller', () => {
   it('fails over a fully isolated worker', () => {
     const cluster = settledCluster();
     for (const id of ['w0', 'w2', 'w3', 'c1']) cluster.cut('w1', id);
-    const took = cluster.runUntil(() => primaries(cluster, 'w1') === 0, 10_000);
-    expect(took).toBeGreaterThan(0);
-    expect(took).toBeLessThan(4_700);
+    const elapsed = cluster.runUntil(() => countPrimaryRoles(cluster, 'w1') === 0, 10_000);
+    expect(elapsed).toBeGreaterThan(0);
+    expect(elapsed).toBeLessThan(4_700);
     cluster.run(500);
     expectIntact(cluster);
     cluster.heal();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
   });
 });

@@ -146,16 +146,16 @@ describe('a created or recovered ring', () => {
   });
 
   it('derives its counters from the clock, above any that its predecessor may have used', () => {
-    const made = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
-    expect(made).toEqual({ version: clockToday + 1, epochCounter: clockToday });
-    const again = clockAt(today + 10_000).countersAbove(made);
-    expect(again.version).toBeGreaterThan(made.version + maxUnobservedEpochs);
-    expect(again.epochCounter).toBeGreaterThanOrEqual(made.epochCounter + maxUnobservedEpochs);
+    const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
+    expect(created).toEqual({ version: clockToday + 1, epochCounter: clockToday });
+    const again = clockAt(today + 10_000).countersAbove(created);
+    expect(again.version).toBeGreaterThan(created.version + maxUnobservedEpochs);
+    expect(again.epochCounter).toBeGreaterThanOrEqual(created.epochCounter + maxUnobservedEpochs);
   });
 
   it('is never so far ahead of the clock that an immediate restore would reuse epochs', () => {
-    const made = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
-    const again = clockAt(today).countersAbove(made);
+    const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
+    const again = clockAt(today).countersAbove(created);
     expect(again.epochCounter).toBe(turn + clockToday);
     expect(clockAt(today + 1_000).next(again.epochCounter)).toBe(turn + clockToday + 17);
   });

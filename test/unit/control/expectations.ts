@@ -6,13 +6,13 @@ import { FakeCluster } from './fake-cluster.js';
 export function settledCluster(options: ConstructorParameters<typeof FakeCluster>[0] = {}): FakeCluster {
   const cluster = new FakeCluster(options);
   cluster.startController();
-  expectFull(cluster);
+  expectFullyReplicated(cluster);
   cluster.writeAll();
   return cluster;
 }
 
 /** Returns whether a controller reports every partition as fully replicated and none as moving. */
-export function isFull(cluster: FakeCluster): boolean {
+export function isFullyReplicated(cluster: FakeCluster): boolean {
   for (const controller of cluster.controllers.values()) {
     const { partitions } = controller.status();
     if (partitions.total > 0 && partitions.fullyReplicated === partitions.total && partitions.moving === 0)
@@ -22,9 +22,9 @@ export function isFull(cluster: FakeCluster): boolean {
 }
 
 /** Runs the cluster until it is fully replicated. Throws if that takes longer than `withinMs`. */
-export function expectFull(cluster: FakeCluster, withinMs = 60_000): void {
-  const took = cluster.runUntil(() => isFull(cluster), withinMs);
-  if (took < 0) throw new Error(JSON.stringify([...cluster.controllers.values()].map((c) => c.status())));
+export function expectFullyReplicated(cluster: FakeCluster, withinMs = 60_000): void {
+  const elapsed = cluster.runUntil(() => isFullyReplicated(cluster), withinMs);
+  if (elapsed < 0) throw new Error(JSON.stringify([...cluster.controllers.values()].map((c) => c.status())));
 }
 
 /**
@@ -37,12 +37,12 @@ export function expectIntact(cluster: FakeCluster): void {
 }
 
 /** Returns the number of partitions in which worker `id` is a voter. */
-export function holders(cluster: FakeCluster, id: string): number {
+export function countVoterRoles(cluster: FakeCluster, id: string): number {
   const partitions = cluster.document?.partitions ?? [];
   return partitions.filter((partition) => partition.voters.some((voter) => voter.id === id)).length;
 }
 
 /** Returns the number of partitions in which worker `id` is the primary. */
-export function primaries(cluster: FakeCluster, id: string): number {
+export function countPrimaryRoles(cluster: FakeCluster, id: string): number {
   return cluster.document?.partitions.filter((partition) => partition.primary.id === id).length ?? 0;
 }

@@ -15,23 +15,23 @@ class Watched {
     this.effects.push(effect),
   );
 
-  facts(id: string): WorkerRecord {
-    const facts = this.workers.ensure(id, this.now);
-    if (facts === undefined) throw new Error(`no ${id}`);
-    return facts;
+  worker(id: string): WorkerRecord {
+    const worker = this.workers.ensure(id, this.now);
+    if (worker === undefined) throw new Error(`no ${id}`);
+    return worker;
   }
 
-  hear(...ids: string[]): void {
+  receiveHeartbeat(...ids: string[]): void {
     for (const id of ids) {
-      this.facts(id).connected = true;
-      this.detector.handleContact(this.facts(id), null, this.now);
+      this.worker(id).connected = true;
+      this.detector.handleContact(this.worker(id), null, this.now);
     }
   }
 
-  /** Advances time by `ms` with every probe timing out. Only the workers in `heard` send heartbeats. */
-  silence(ms: number, ...heard: string[]): void {
+  /** Advances time by `ms` with every probe timing out. Only the workers in `responsive` send heartbeats. */
+  silence(ms: number, ...responsive: string[]): void {
     for (const end = this.now + ms; this.now < end; this.now += tickIntervalMs) {
-      this.hear(...heard);
+      this.receiveHeartbeat(...responsive);
       this.detector.tick(this.now);
       for (const effect of this.effects.splice(0)) {
         if (effect.type === 'probe') this.detector.probed(effect.token, effect.worker, 'silent', this.now);
@@ -41,17 +41,17 @@ class Watched {
 }
 
 function watched(...ids: string[]): Watched {
-  const scene = new Watched();
-  scene.hear(...ids);
-  scene.silence(tickIntervalMs, ...ids);
-  return scene;
+  const fixture = new Watched();
+  fixture.receiveHeartbeat(...ids);
+  fixture.silence(tickIntervalMs, ...ids);
+  return fixture;
 }
 
 describe('missed heartbeats', () => {
   it('from a single worker get no grace period', () => {
-    const scene = watched('a', 'b');
-    scene.silence(2 * heartbeatTimeoutMs, 'b');
-    expect(scene.facts('a')).toMatchObject({
+    const fixture = watched('a', 'b');
+    fixture.silence(2 * heartbeatTimeoutMs, 'b');
+    expect(fixture.worker('a')).toMatchObject({
       liveness: 'dead',
       lostBy: 'silence',
       graceUntil: -Infinity,
@@ -59,26 +59,26 @@ describe('missed heartbeats', () => {
   });
 
   it('from all workers get a grace period that ends shortly after the first one responds', () => {
-    const scene = watched('a', 'b', 'c');
-    scene.silence(2 * heartbeatTimeoutMs);
+    const fixture = watched('a', 'b', 'c');
+    fixture.silence(2 * heartbeatTimeoutMs);
     for (const id of ['a', 'b', 'c']) {
-      expect(scene.facts(id)).toMatchObject({ liveness: 'dead', graceUntil: Infinity });
+      expect(fixture.worker(id)).toMatchObject({ liveness: 'dead', graceUntil: Infinity });
     }
-    scene.hear('b');
-    const firstWordAt = scene.now;
-    const { graceUntil } = scene.facts('a');
+    fixture.receiveHeartbeat('b');
+    const firstWordAt = fixture.now;
+    const { graceUntil } = fixture.worker('a');
     expect(graceUntil).toBeGreaterThan(firstWordAt);
     expect(graceUntil).toBeLessThan(firstWordAt + 5_000);
-    scene.silence(500, 'b');
-    scene.hear('c');
-    expect(scene.facts('a').graceUntil).toBe(graceUntil);
+    fixture.silence(500, 'b');
+    fixture.receiveHeartbeat('c');
+    expect(fixture.worker('a').graceUntil).toBe(graceUntil);
   });
 
   it('from a single worker get no grace period after a total outage has ended', () => {
-    const scene = watched('a', 'b');
-    scene.silence(2 * heartbeatTimeoutMs);
-    scene.hear('a', 'b');
-    scene.silence(2 * heartbeatTimeoutMs, 'b');
-    expect(scene.facts('a')).toMatchObject({ liveness: 'dead', graceUntil: -Infinity });
+    const fixture = watched('a', 'b');
+    fixture.silence(2 * heartbeatTimeoutMs);
+    fixture.receiveHeartbeat('a', 'b');
+    fixture.silence(2 * heartbeatTimeoutMs, 'b');
+    expect(fixture.worker('a')).toMatchObject({ liveness: 'dead', graceUntil: -Infinity });
   });
 });

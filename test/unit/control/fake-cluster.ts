@@ -45,7 +45,7 @@ interface Timer {
 }
 
 /** Outcome that the ring store injects for one compare-and-swap. */
-export type SwapFate = 'normal' | 'conflict' | 'lost' | 'doneUnanswered';
+export type SwapOutcome = 'normal' | 'conflict' | 'lost' | 'doneUnanswered';
 
 export class FakeCluster {
   now = 0;
@@ -64,9 +64,9 @@ export class FakeCluster {
   confirmedLossToken = '';
   /** If set, controllers restore a backup, and workers fail to read it with this error. */
   restoreError = '';
-  swapFate: (count: number) => SwapFate = () => 'normal';
+  swapOutcome: (count: number) => SwapOutcome = () => 'normal';
   /** Delay between executing a compare-and-swap and responding, in milliseconds. */
-  swapAnswerMs = 5;
+  swapLatencyMs = 5;
   /** Pairs of workers or controllers that cannot reach each other, as "a b" in sorted order. */
   readonly cuts = new Set<string>();
   private revision = 0;
@@ -99,7 +99,7 @@ export class FakeCluster {
       ...this.expected,
       { id, host: 'h', peerPort: port, clientPort: port + 1_000, zone, ready: null, desiredState: 'stay' },
     ];
-    this.tellExpected();
+    this.reportExpectedWorkers();
     this.every(this.limits.heartbeatIntervalMs, () => worker.beat());
     return worker;
   }
@@ -109,7 +109,7 @@ export class FakeCluster {
       if (worker.id !== id) return [worker];
       return desiredState === 'gone' ? [] : [{ ...worker, desiredState }];
     });
-    this.tellExpected();
+    this.reportExpectedWorkers();
   }
 
   worker(id: string): FakeWorker {
@@ -172,9 +172,9 @@ export class FakeCluster {
     let count = 0;
     for (let partition = 0; partition < this.partitionCount; partition += 1) {
       for (const worker of this.workers.values()) {
-        const mark = `${partition}/${this.freshId()}`;
-        if (!worker.write(partition, mark)) continue;
-        this.acknowledged.set(partition, [...(this.acknowledged.get(partition) ?? []), mark]);
+        const writeId = `${partition}/${this.freshId()}`;
+        if (!worker.write(partition, writeId)) continue;
+        this.acknowledged.set(partition, [...(this.acknowledged.get(partition) ?? []), writeId]);
         count += 1;
         break;
       }
@@ -223,7 +223,7 @@ export class FakeCluster {
     return replicationFactor;
   }
 
-  private tellExpected(): void {
+  private reportExpectedWorkers(): void {
     for (const [name, controller] of this.controllers) {
       controller.workersExpected(this.expected);
       this.reconnect(name);
@@ -285,7 +285,7 @@ export class FakeCluster {
         this.after(10, () => {
           const result = this.swap(expected, record);
           if (result.status === 'swapped') this.ringNotes = notes;
-          this.after(this.swapAnswerMs, () => {
+          this.after(this.swapLatencyMs, () => {
             if (isCurrent()) done(result);
           });
         });
@@ -295,9 +295,9 @@ export class FakeCluster {
 
   private swap(expected: string | null, record: RingRecord): RingUpdateOutcome {
     this.swaps += 1;
-    const fate = this.swapFate(this.swaps);
-    if (fate === 'lost') return { status: 'unknown', reason: 'no answer' };
-    if (fate === 'conflict') {
+    const outcome = this.swapOutcome(this.swaps);
+    if (outcome === 'lost') return { status: 'unknown', reason: 'no answer' };
+    if (outcome === 'conflict') {
       this.revision += 1;
       return { status: 'conflict' };
     }
@@ -306,7 +306,7 @@ export class FakeCluster {
     this.check(record);
     this.document = structuredClone(record);
     this.revision += 1;
-    if (fate === 'doneUnanswered') return { status: 'unknown', reason: 'no answer' };
+    if (outcome === 'doneUnanswered') return { status: 'unknown', reason: 'no answer' };
     return { status: 'swapped', revision: String(this.revision) };
   }
 
@@ -348,20 +348,20 @@ export class FakeCluster {
   /** Stops expecting the acknowledged writes that none of the remaining voters has. */
   private acceptLoss({ voters }: PartitionRecord, partition: number): void {
     const held = voters.flatMap(({ id }) => this.workers.get(id)?.replicas.get(partition)?.log ?? []);
-    const marks = (this.acknowledged.get(partition) ?? []).filter((mark) => held.includes(mark));
-    this.acknowledged.set(partition, marks);
+    const writeIds = (this.acknowledged.get(partition) ?? []).filter((writeId) => held.includes(writeId));
+    this.acknowledged.set(partition, writeIds);
   }
 
   private holdsAll(log: readonly string[], partition: number): boolean {
-    return (this.acknowledged.get(partition) ?? []).every((mark) => log.includes(mark));
+    return (this.acknowledged.get(partition) ?? []).every((writeId) => log.includes(writeId));
   }
 
   /** Returns the acknowledged writes that are missing from the serving primaries. */
   lostWrites(): string[] {
-    return [...this.acknowledged].flatMap(([partition, marks]) => {
+    return [...this.acknowledged].flatMap(([partition, writeIds]) => {
       const holder = [...this.workers.values()].find((worker) => worker.serves(partition));
       const log = holder?.replicas.get(partition)?.log ?? [];
-      return marks.filter((mark) => !log.includes(mark));
+      return writeIds.filter((writeId) => !log.includes(writeId));
     });
   }
 

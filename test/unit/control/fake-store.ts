@@ -42,8 +42,8 @@ export class FakeStore {
   }
 
   /** Returns the report to send with a heartbeat, or null if the store can vote and nothing has changed. */
-  takeReport(isFull: boolean): WorkerReportOf<'store'> | null {
-    if (!isFull && this.mayVote() && this.hasReportedVote) return null;
+  takeReport(isFullyReplicated: boolean): WorkerReportOf<'store'> | null {
+    if (!isFullyReplicated && this.mayVote() && this.hasReportedVote) return null;
     this.hasReportedVote = this.mayVote();
     const { storeId, bootCount, runId } = this.owner;
     const state = {

@@ -38,7 +38,7 @@ export class FakeWorker {
   replicas = new Map<number, FakeReplica>();
   private readonly leads = new Map<number, Lead>();
   private readonly heldEpochs = new Map<number, number>();
-  private told = new Map<number, string>();
+  private reported = new Map<number, string>();
   private all = true;
   store = new FakeStore(this);
 
@@ -77,7 +77,7 @@ export class FakeWorker {
     this.leaving = false;
     this.leads.clear();
     this.heldEpochs.clear();
-    this.told = new Map();
+    this.reported = new Map();
     this.all = true;
     this.cluster.workerStarted(this);
   }
@@ -104,11 +104,11 @@ export class FakeWorker {
   }
 
   /** Writes through this worker as primary and returns whether the write was acknowledged. */
-  write(partition: number, mark: string): boolean {
+  write(partition: number, writeId: string): boolean {
     if (!this.serves(partition) || this.heldEpochs.has(partition)) return false;
     const record = this.record(partition);
     const replica = this.replica(partition);
-    replica.log.push(mark);
+    replica.log.push(writeId);
     let count = 1;
     for (const peer of this.caughtUpPeers(partition, record.voters)) {
       peer.replica(partition).log = [...replica.log];
@@ -149,7 +149,7 @@ export class FakeWorker {
         return this.store.isTarget(request) ? this.remove(request) : undefined;
       case 'restore': {
         const state = { failed: this.cluster.restoreError, found: null, made: null };
-        return this.tell(controller, { type: 'restore', requestId: request.requestId, ...state });
+        return this.report(controller, { type: 'restore', requestId: request.requestId, ...state });
       }
       // Not modeled: quarantined files, the access policy and backups.
       case 'deleteQuarantined':
@@ -162,13 +162,13 @@ export class FakeWorker {
       case 'relay':
         return;
       case 'probe':
-        return this.tell(controller, { type: 'probed', nonce: request.nonce, ...this.identity() });
+        return this.report(controller, { type: 'probed', nonce: request.nonce, ...this.identity() });
       case 'fetchRing': {
         const payload = this.ring === null ? null : this.cluster.encoded(this.ring);
         const highestEpoch = Math.max(0, ...[...this.replicas.values()].map((r) => r.promisedEpoch));
         const { requestId } = request;
         const { storeId } = this;
-        return this.tell(controller, { type: 'ringReply', requestId, storeId, highestEpoch, payload });
+        return this.report(controller, { type: 'ringReply', requestId, storeId, highestEpoch, payload });
       }
     }
   }
@@ -181,12 +181,12 @@ export class FakeWorker {
     for (const [partition] of this.replicas) {
       if (!this.serves(partition)) continue;
       const record = this.record(partition);
-      for (const identity of [...record.voters, ...record.learners]) this.bringLevel(partition, identity);
+      for (const identity of [...record.voters, ...record.learners]) this.catchUp(partition, identity);
     }
     this.heartbeat();
   }
 
-  private bringLevel(partition: number, identity: ReplicaIdentity): void {
+  private catchUp(partition: number, identity: ReplicaIdentity): void {
     const peer = this.cluster.workers.get(identity.id);
     if (peer === undefined || peer === this || !this.cluster.joined(this.id, peer.id)) return;
     if (peer.storeId !== identity.storeId) return;
@@ -222,7 +222,7 @@ export class FakeWorker {
       peerRuns: [],
     };
     if (this.ring !== null && request.ringVersion < this.ring.version) {
-      this.tell(controller, { ...head, refused: 'older ring', items: [] });
+      this.report(controller, { ...head, refused: 'older ring', items: [] });
       return;
     }
     for (const partition of request.partitions) {
@@ -231,16 +231,16 @@ export class FakeWorker {
     }
     const { runId } = this;
     const grants = request.partitions.map((partition) => this.replica(partition).grantUntil);
-    const answer = (): void => {
+    const response = (): void => {
       if (!this.alive || this.runId !== runId) return;
-      if (!request.partitions.every((one) => this.mayVote(one))) return this.cluster.after(50, answer);
+      if (!request.partitions.every((one) => this.mayVote(one))) return this.cluster.after(50, response);
       const items = request.partitions.map((partition) => {
         const { promisedEpoch, syncedEpoch, log, commitSeq } = this.replica(partition);
         return { partition, promisedEpoch, syncedEpoch, lastSeq: log.length, commitSeq, acks: [] };
       });
-      this.tell(controller, { ...head, refused: '', items });
+      this.report(controller, { ...head, refused: '', items });
     };
-    this.cluster.after(Math.max(1, Math.max(...grants) - this.cluster.now), answer);
+    this.cluster.after(Math.max(1, Math.max(...grants) - this.cluster.now), response);
   }
 
   private mayVote(partition: number): boolean {
@@ -251,7 +251,7 @@ export class FakeWorker {
 
   private lead(controller: string, request: ControlRequest & { type: 'lead' }): void {
     const { requestId, epoch } = request;
-    const refusals: number[] = [];
+    const rejections: number[] = [];
     for (const item of request.items) {
       const replica = this.replica(item.partition);
       const lead = this.leads.get(item.partition);
@@ -262,7 +262,7 @@ export class FakeWorker {
         replica.syncedEpoch === item.syncedEpoch &&
         replica.log.length === item.lastSeq;
       if (!fits) {
-        refusals.push(item.partition);
+        rejections.push(item.partition);
         continue;
       }
       replica.syncedEpoch = epoch;
@@ -275,8 +275,8 @@ export class FakeWorker {
         requestId,
       });
     }
-    if (refusals.length > 0)
-      this.tellLeading(controller, requestId, epoch, refusals, 'it is not what was chosen');
+    if (rejections.length > 0)
+      this.reportLeading(controller, requestId, epoch, rejections, 'it is not what was chosen');
     for (const ms of new Set(request.items.map(({ partition }) => this.syncMs(partition)))) {
       this.cluster.after(ms, () => this.syncPeers(controller, requestId, epoch, ms));
     }
@@ -292,7 +292,7 @@ export class FakeWorker {
       for (const voter of lead.voters) this.syncPeer(partition, lead, voter);
       partitions.push(partition);
     }
-    if (partitions.length > 0) this.tellLeading(controller, requestId, epoch, partitions, '');
+    if (partitions.length > 0) this.reportLeading(controller, requestId, epoch, partitions, '');
   }
 
   private syncPeer(partition: number, lead: Lead, voter: ReplicaIdentity): void {
@@ -309,19 +309,19 @@ export class FakeWorker {
     lead.progress += 1;
   }
 
-  private tellLeading(
+  private reportLeading(
     controller: string,
     requestId: number,
     epoch: number,
     partitions: readonly number[],
-    refused: string,
+    rejected: string,
   ): void {
     const items = partitions.map((partition) => {
       const lead = this.leads.get(partition);
-      const synced = refused === '' ? [...(lead?.synced ?? [])] : [];
-      return { partition, refused, synced, progress: lead?.progress ?? 0 };
+      const synced = rejected === '' ? [...(lead?.synced ?? [])] : [];
+      return { partition, refused: rejected, synced, progress: lead?.progress ?? 0 };
     });
-    this.tell(controller, { type: 'leading', requestId, epoch, ...this.identity(), items });
+    this.report(controller, { type: 'leading', requestId, epoch, ...this.identity(), items });
   }
 
   private pauseWrites(controller: string, request: ControlRequest & { type: 'pauseWrites' }): void {
@@ -329,17 +329,17 @@ export class FakeWorker {
       const fits = this.serves(partition) && this.record(partition).epoch === epoch;
       if (fits) {
         this.heldEpochs.set(partition, epoch);
-        this.bringLevel(partition, target);
+        this.catchUp(partition, target);
         for (const peer of this.caughtUpPeers(partition, this.record(partition).voters)) {
           peer.replica(partition).grantUntil = -Infinity;
         }
         this.cluster.after(500, () => this.heldEpochs.delete(partition));
       }
-      const refused = fits ? '' : 'it does not serve';
-      return { partition, epoch, lastSeq: this.replica(partition).log.length, refused };
+      const rejected = fits ? '' : 'it does not serve';
+      return { partition, epoch, lastSeq: this.replica(partition).log.length, refused: rejected };
     });
     this.cluster.after(3, () =>
-      this.tell(controller, { type: 'writesPaused', requestId: request.requestId, items }),
+      this.report(controller, { type: 'writesPaused', requestId: request.requestId, items }),
     );
   }
 
@@ -348,11 +348,11 @@ export class FakeWorker {
     for (const partition of this.replicas.keys()) {
       const report = replicaReportOf(this, partition);
       const text = JSON.stringify(report);
-      if (this.all || this.told.get(partition) !== text) replicas.push(report);
-      this.told.set(partition, text);
+      if (this.all || this.reported.get(partition) !== text) replicas.push(report);
+      this.reported.set(partition, text);
     }
-    const deleted = [...this.told.keys()].filter((partition) => !this.replicas.has(partition));
-    for (const partition of deleted) this.told.delete(partition);
+    const deleted = [...this.reported.keys()].filter((partition) => !this.replicas.has(partition));
+    for (const partition of deleted) this.reported.delete(partition);
     const full = this.all;
     this.all = false;
     const peers = [...this.cluster.workers.keys()]
@@ -374,8 +374,8 @@ export class FakeWorker {
     };
     const storeReport = this.store.takeReport(full);
     for (const controller of this.cluster.controllers.keys()) {
-      if (storeReport !== null) this.tell(controller, storeReport);
-      this.tell(controller, report);
+      if (storeReport !== null) this.report(controller, storeReport);
+      this.report(controller, report);
     }
   }
 
@@ -403,7 +403,7 @@ export class FakeWorker {
     return { storeId: this.storeId, bootCount: this.bootCount };
   }
 
-  private tell(controller: string, report: WorkerReport): void {
+  private report(controller: string, report: WorkerReport): void {
     this.cluster.fromWorker(this, controller, report);
   }
 }

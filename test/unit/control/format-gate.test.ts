@@ -6,7 +6,7 @@ import {
   requireDataFormat,
 } from '../../../core/ring/data-format.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { expectFull, expectIntact, holders, settledCluster } from './expectations.js';
+import { expectFullyReplicated, expectIntact, countVoterRoles, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
 const dayMs = 60_000;
@@ -28,7 +28,7 @@ function upgrade(cluster: FakeCluster, ids: readonly string[]): void {
   for (const id of ids) {
     cluster.worker(id).kill();
     cluster.worker(id).start({ readsFormat: next });
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
   }
 }
 
@@ -77,7 +77,7 @@ describe('a new data format', () => {
     cluster.run(2 * dayMs);
     expect(formatOf(cluster)).toBe(current);
     cluster.worker('w3').start({ readsFormat: current });
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
     expect(formatOf(cluster)).toBe(current);
   });
@@ -92,8 +92,8 @@ describe('a new data format', () => {
     cluster.worker('w3').kill();
     cluster.worker('w3').start({ readsFormat: current, wiped: true });
     cluster.run(30_000);
-    expect(holders(cluster, 'w3')).toBe(0);
-    expectFull(cluster);
+    expect(countVoterRoles(cluster, 'w3')).toBe(0);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 

@@ -5,13 +5,19 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
-import { expectFull, expectIntact, holders, primaries, settledCluster } from './expectations.js';
-import { FakeCluster, type SwapFate } from './fake-cluster.js';
+import {
+  expectFullyReplicated,
+  expectIntact,
+  countVoterRoles,
+  countPrimaryRoles,
+  settledCluster,
+} from './expectations.js';
+import { FakeCluster, type SwapOutcome } from './fake-cluster.js';
 
 const small = { partitionCount: 4, workers: 4 };
 
 /** Runs a scenario with every kind of ring update: bootstrap, failover, replacement and drain. */
-function wholeStory(cluster: FakeCluster, controllers: string[]): void {
+function runFullScenario(cluster: FakeCluster, controllers: string[]): void {
   for (const name of controllers) cluster.startController(name);
   cluster.run(8_000);
   cluster.writeAll();
@@ -27,29 +33,29 @@ function wholeStory(cluster: FakeCluster, controllers: string[]): void {
 }
 
 function expectEnd(cluster: FakeCluster): void {
-  expectFull(cluster);
-  expect(holders(cluster, 'w2')).toBe(0);
+  expectFullyReplicated(cluster);
+  expect(countVoterRoles(cluster, 'w2')).toBe(0);
   expectIntact(cluster);
 }
 
-function swapsOfTheStory(): number {
+function swapsInScenario(): number {
   const cluster = new FakeCluster(small);
-  wholeStory(cluster, ['c1']);
+  runFullScenario(cluster, ['c1']);
   expectEnd(cluster);
   return cluster.swaps;
 }
 
 describe('ring updates', () => {
-  const swaps = swapsOfTheStory();
+  const swaps = swapsInScenario();
 
   it('number more than 20 in the test scenario', () => expect(swaps).toBeGreaterThan(20));
 
-  for (const fate of ['conflict', 'lost', 'doneUnanswered'] as SwapFate[]) {
-    it(`converge when any one of them has the outcome ${fate}`, () => {
+  for (const outcome of ['conflict', 'lost', 'doneUnanswered'] as SwapOutcome[]) {
+    it(`converge when any one of them has the outcome ${outcome}`, () => {
       for (let failing = 1; failing <= swaps; failing += 1) {
         const cluster = new FakeCluster(small);
-        cluster.swapFate = (count) => (count === failing ? fate : 'normal');
-        wholeStory(cluster, ['c1']);
+        cluster.swapOutcome = (count) => (count === failing ? outcome : 'normal');
+        runFullScenario(cluster, ['c1']);
         expectEnd(cluster);
       }
     }, 300_000);
@@ -57,28 +63,28 @@ describe('ring updates', () => {
 
   it('converge when every response arrives after the timeout', () => {
     const cluster = settledCluster(small);
-    cluster.swapAnswerMs = 3 * cluster.limits.ringUpdateTimeoutMs;
+    cluster.swapLatencyMs = 3 * cluster.limits.ringUpdateTimeoutMs;
     cluster.worker('w1').kill();
-    cluster.runUntil(() => primaries(cluster, 'w1') === 0, 20_000);
-    expect(primaries(cluster, 'w1')).toBe(0);
-    cluster.swapAnswerMs = 5;
+    cluster.runUntil(() => countPrimaryRoles(cluster, 'w1') === 0, 20_000);
+    expect(countPrimaryRoles(cluster, 'w1')).toBe(0);
+    cluster.swapLatencyMs = 5;
     cluster.worker('w1').start();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
   it('converge when every second response arrives after the timeout', () => {
     const cluster = settledCluster(small);
-    cluster.swapFate = (count) => {
-      cluster.swapAnswerMs = count % 2 === 0 ? 5 : 2 * cluster.limits.ringUpdateTimeoutMs;
+    cluster.swapOutcome = (count) => {
+      cluster.swapLatencyMs = count % 2 === 0 ? 5 : 2 * cluster.limits.ringUpdateTimeoutMs;
       return 'normal';
     };
     cluster.worker('w1').kill();
     cluster.run(15_000);
     cluster.worker('w1').start();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     cluster.desiredState('w2', 'remove');
-    cluster.runUntil(() => holders(cluster, 'w2') === 0, 60_000);
+    cluster.runUntil(() => countVoterRoles(cluster, 'w2') === 0, 60_000);
     cluster.run(5_000);
     expectEnd(cluster);
   });
@@ -86,16 +92,16 @@ describe('ring updates', () => {
   it('converge after a temporary ring store outage', () => {
     const cluster = new FakeCluster(small);
     let failing = false;
-    cluster.swapFate = () => (failing ? 'lost' : 'normal');
+    cluster.swapOutcome = () => (failing ? 'lost' : 'normal');
     cluster.startController();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     cluster.writeAll();
     failing = true;
     cluster.worker('w1').kill();
     cluster.run(15_000);
     failing = false;
     cluster.run(10_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 });
@@ -126,7 +132,7 @@ describe('a controller crash', () => {
       cluster.run(300);
       cluster.startController('c2');
       cluster.run(9_000);
-      expectFull(cluster);
+      expectFullyReplicated(cluster);
       expectIntact(cluster);
     }
   }, 300_000);
@@ -141,7 +147,7 @@ describe('a controller crash', () => {
       cluster.writeAll();
       cluster.startController('c2');
       cluster.run(6_000);
-      expectFull(cluster);
+      expectFullyReplicated(cluster);
       expectIntact(cluster);
     }
   }, 300_000);
@@ -187,7 +193,7 @@ describe('a controller crash', () => {
     }
     cluster.startController('c2');
     cluster.run(3_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 });
@@ -216,7 +222,7 @@ describe('a leader that syncs its partitions slowly', () => {
 describe('two concurrent controllers', () => {
   it('converge on the same final state', () => {
     const cluster = new FakeCluster(small);
-    wholeStory(cluster, ['c1', 'c2']);
+    runFullScenario(cluster, ['c1', 'c2']);
     expectEnd(cluster);
   });
 
@@ -232,7 +238,7 @@ describe('two concurrent controllers', () => {
     cluster.writeAll();
     cluster.worker('w1').kill();
     cluster.run(10_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -252,7 +258,7 @@ describe('two concurrent controllers', () => {
     // Each controller saves its metadata about the local stores once a minute.
     expect(cluster.swaps).toBeLessThanOrEqual(swaps + 2);
     expect(cluster.document?.partitions).toEqual(document?.partitions);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
   }, 300_000);
 
   it('converge when one cannot reach workers that the other can', () => {
@@ -265,7 +271,7 @@ describe('two concurrent controllers', () => {
     cluster.writeAll();
     cluster.worker('w3').kill();
     cluster.run(10_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 });
@@ -284,7 +290,7 @@ describe('the persisted ring', () => {
     expect(cluster.stops).toEqual([]);
     expect(cluster.document?.epochCounter).toBeGreaterThanOrEqual(counter + maxUnobservedEpochs);
     cluster.run(10_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -298,12 +304,12 @@ describe('the persisted ring', () => {
     expect(controller.status().waitingFor).toBe(
       'the ring store to become readable: a newer release wrote it',
     );
-    const told = cluster.notes.filter(({ message }) => message === 'failed to read the ring');
-    expect(told.map(({ fields }) => fields)).toEqual([{ reason: 'a newer release wrote it' }]);
+    const reported = cluster.notes.filter(({ message }) => message === 'failed to read the ring');
+    expect(reported.map(({ fields }) => fields)).toEqual([{ reason: 'a newer release wrote it' }]);
     expect(cluster.swaps).toBe(0);
     cluster.unreadable = '';
     cluster.run(10_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
   });
 
   it('is not updated until a worker has reported, because it may be stale', () => {
@@ -332,7 +338,7 @@ describe('the persisted ring', () => {
     const adopted = cluster.document as unknown as { epochCounter: number };
     expect(adopted.epochCounter).toBeGreaterThanOrEqual(counter + maxUnobservedEpochs);
     cluster.run(15_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -348,7 +354,7 @@ describe('the persisted ring', () => {
     expect(controller.status().waitingFor).toContain('w1, w2');
     cluster.worker('w1').start();
     cluster.run(20_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -366,7 +372,7 @@ describe('the persisted ring', () => {
     expect(served).toEqual([0, 1, 2, 3]);
     expect(cluster.document?.epochCounter).toBeGreaterThan(2 ** 32 + before);
     cluster.run(20_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -375,7 +381,7 @@ describe('the persisted ring', () => {
     cluster.document = null;
     cluster.run(30_000);
     expect(cluster.document).not.toBeNull();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 
@@ -387,7 +393,7 @@ describe('the persisted ring', () => {
     cluster.worker('w1').start({ wiped: true });
     cluster.startController('c2');
     cluster.run(20_000);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   });
 });

@@ -3,7 +3,7 @@
  * reappear shortly.
  */
 import { describe, expect, it } from '@jest/globals';
-import { expectIntact, primaries, settledCluster } from './expectations.js';
+import { expectIntact, countPrimaryRoles, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
 describe('a controller that temporarily reaches no worker', () => {
@@ -13,7 +13,7 @@ describe('a controller that temporarily reaches no worker', () => {
    * Isolates the controller until all workers are declared dead, reconnects those in `first`, and runs for
    * `laterMs`.
    */
-  function backInTurn(first: string[], laterMs: number): FakeCluster {
+  function restartInTurn(first: string[], laterMs: number): FakeCluster {
     const cluster = settledCluster();
     for (const id of ids) cluster.cut('c1', id);
     cluster.run(20_000);
@@ -30,7 +30,7 @@ describe('a controller that temporarily reaches no worker', () => {
 
   it('does not fail over a worker that reconnects soon after the others', () => {
     const before = epochs(settledCluster());
-    const cluster = backInTurn(['w0', 'w1', 'w2'], 1_000);
+    const cluster = restartInTurn(['w0', 'w1', 'w2'], 1_000);
     cluster.heal();
     cluster.run(10_000);
     expect(epochs(cluster)).toEqual(before);
@@ -38,11 +38,11 @@ describe('a controller that temporarily reaches no worker', () => {
   });
 
   it('fails over a worker that does not reconnect', () => {
-    const cluster = backInTurn(['w0', 'w1', 'w2'], 0);
+    const cluster = restartInTurn(['w0', 'w1', 'w2'], 0);
     cluster.worker('w3').kill();
-    const took = cluster.runUntil(() => primaries(cluster, 'w3') === 0, 10_000);
-    expect(took).toBeGreaterThanOrEqual(0);
-    expect(took).toBeLessThan(3_000);
+    const elapsed = cluster.runUntil(() => countPrimaryRoles(cluster, 'w3') === 0, 10_000);
+    expect(elapsed).toBeGreaterThanOrEqual(0);
+    expect(elapsed).toBeLessThan(3_000);
     cluster.run(200);
     expectIntact(cluster);
   });

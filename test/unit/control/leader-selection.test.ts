@@ -20,9 +20,9 @@ function record(ids: readonly string[]): PartitionRecord {
   };
 }
 
-const begunAnew = { ...record(['a', 'b']), epoch: 0 };
+const recreated = { ...record(['a', 'b']), epoch: 0 };
 
-function answer(
+function response(
   id: string,
   syncedEpoch: number,
   lastSeq: number,
@@ -43,11 +43,11 @@ function answer(
   };
 }
 
-function facts(answers: FenceResponse[], more: Partial<LeaderSelectionInput> = {}): LeaderSelectionInput {
+function input(responses: FenceResponse[], more: Partial<LeaderSelectionInput> = {}): LeaderSelectionInput {
   return {
     epoch,
     record: record(['a', 'b', 'c']),
-    responses: answers,
+    responses: responses,
     excluded: new Set(),
     preferred: [],
     ...more,
@@ -70,127 +70,129 @@ const table: {
 }[] = [
   {
     name: 'selects the longer log within one epoch',
-    input: facts([answer('a', 5, 10), answer('b', 5, 12)]),
+    input: input([response('a', 5, 10), response('b', 5, 12)]),
     expected: 'b',
   },
   {
     name: 'selects the higher synced epoch over a longer log',
-    input: facts([answer('a', 4, 20), answer('b', 5, 12)]),
+    input: input([response('a', 4, 20), response('b', 5, 12)]),
     expected: 'b',
     brokenRule: ['select-greatest-synced', 'a'],
   },
   {
     name: 'selects no leader without a fence quorum',
-    input: facts([answer('a', 5, 10)]),
+    input: input([response('a', 5, 10)]),
     expected: 'noQuorum',
     brokenRule: ['fence-before-selection', 'a'],
   },
   {
     name: 'one of two voters is a fence quorum',
-    input: facts([answer('a', 5, 10)], { record: record(['a', 'b']) }),
+    input: input([response('a', 5, 10)], { record: record(['a', 'b']) }),
     expected: 'a',
   },
   {
     name: 'selects no leader after accepted data loss until all remaining voters respond',
-    input: facts([answer('a', 5, 10)], { record: begunAnew }),
+    input: input([response('a', 5, 10)], { record: recreated }),
     expected: 'noQuorum',
   },
   {
     name: 'selects the longest log after accepted data loss, ignoring known commits',
-    input: facts([answer('a', 5, 10, { commitSeq: 20 }), answer('b', 5, 12)], { record: begunAnew }),
+    input: input([response('a', 5, 10, { commitSeq: 20 }), response('b', 5, 12)], { record: recreated }),
     expected: 'b',
   },
   {
     name: 'two of five voters are not a fence quorum',
-    input: facts([answer('a', 5, 10), answer('b', 5, 10)], { record: record(['a', 'b', 'c', 'd', 'e']) }),
+    input: input([response('a', 5, 10), response('b', 5, 10)], { record: record(['a', 'b', 'c', 'd', 'e']) }),
     expected: 'noQuorum',
   },
   {
     name: 'ignores a response from a different local store than the ring lists',
-    input: facts([answer('a', 5, 10), answer('b', 5, 12, { storeId: 'new' })]),
+    input: input([response('a', 5, 10), response('b', 5, 12, { storeId: 'new' })]),
     expected: 'noQuorum',
     brokenRule: ['fence-store-ids', 'b'],
   },
   {
     name: 'ignores a response from a non-voter',
-    input: facts([answer('a', 5, 10), answer('x', 5, 12)]),
+    input: input([response('a', 5, 10), response('x', 5, 12)]),
     expected: 'noQuorum',
   },
   {
     name: 'ignores a replica that promised a higher epoch',
-    input: facts([answer('a', 5, 10), answer('b', 5, 12, { promisedEpoch: 11 })]),
+    input: input([response('a', 5, 10), response('b', 5, 12, { promisedEpoch: 11 })]),
     expected: 'noQuorum',
   },
   {
     name: 'ignores a replica that has less than it acknowledged',
-    input: facts([
-      answer('a', 5, 10),
-      answer('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 11 }] }),
-      answer('c', 5, 9),
+    input: input([
+      response('a', 5, 10),
+      response('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 11 }] }),
+      response('c', 5, 9),
     ]),
     expected: 'c',
     brokenRule: ['lost-acks-detected', 'a'],
   },
   {
     name: 'trusts a replica that was synced after the epoch of its acknowledgement',
-    input: facts([
-      answer('a', 6, 10),
-      answer('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 30 }] }),
+    input: input([
+      response('a', 6, 10),
+      response('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 30 }] }),
     ]),
     expected: 'a',
   },
   {
     name: 'ignores a replica whose synced epoch is below one that it acknowledged in',
-    input: facts([
-      answer('a', 4, 99),
-      answer('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 3 }] }),
+    input: input([
+      response('a', 4, 99),
+      response('b', 5, 8, { acks: [{ id: 'a', storeId: 'sa', epoch: 5, seq: 3 }] }),
     ]),
     expected: 'noQuorum',
   },
   {
     name: 'ignores a replica whose boot count is below the one a peer recorded',
-    input: facts([
-      answer('a', 5, 10, { bootCount: 3 }),
-      answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
+    input: input([
+      response('a', 5, 10, { bootCount: 3 }),
+      response('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
     ]),
     expected: 'noQuorum',
     brokenRule: ['boot-count-not-reused', 'a'],
   },
   {
     name: 'ignores a replica with a different run ID for the recorded boot count',
-    input: facts([
-      answer('a', 5, 10, { bootCount: 4 }),
-      answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
+    input: input([
+      response('a', 5, 10, { bootCount: 4 }),
+      response('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
     ]),
     expected: 'noQuorum',
   },
   {
     name: 'trusts a replica whose boot matches the one a peer recorded',
-    input: facts([
-      answer('a', 5, 10, { bootCount: 4, runId: 'x' }),
-      answer('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
+    input: input([
+      response('a', 5, 10, { bootCount: 4, runId: 'x' }),
+      response('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
     ]),
     expected: 'a',
   },
   {
     name: 'selects no leader if the best log lacks committed entries',
-    input: facts([answer('a', 5, 10), answer('b', 5, 9, { commitSeq: 11 })]),
+    input: input([response('a', 5, 10), response('b', 5, 9, { commitSeq: 11 })]),
     expected: 'lostCommitted',
     brokenRule: ['leader-has-known-commits', 'a'],
   },
   {
     name: 'selects the preferred worker among equal logs',
-    input: facts([answer('a', 5, 10), answer('b', 5, 10), answer('c', 5, 10)], { preferred: ['c', 'b'] }),
+    input: input([response('a', 5, 10), response('b', 5, 10), response('c', 5, 10)], {
+      preferred: ['c', 'b'],
+    }),
     expected: 'c',
   },
   {
     name: 'selects a longer log over the preferred worker',
-    input: facts([answer('a', 5, 11), answer('b', 5, 10)], { preferred: ['b'] }),
+    input: input([response('a', 5, 11), response('b', 5, 10)], { preferred: ['b'] }),
     expected: 'a',
   },
   {
     name: 'skips a replica that failed to sync its peers if the others form a quorum',
-    input: facts([answer('a', 5, 11), answer('b', 5, 10), answer('c', 5, 10)], {
+    input: input([response('a', 5, 11), response('b', 5, 10), response('c', 5, 10)], {
       excluded: new Set(['a']),
       preferred: ['c'],
     }),
@@ -198,7 +200,7 @@ const table: {
   },
   {
     name: 'selects a replica that failed to sync its peers if the quorum needs it',
-    input: facts([answer('a', 5, 11), answer('b', 5, 10)], { excluded: new Set(['a']) }),
+    input: input([response('a', 5, 11), response('b', 5, 10)], { excluded: new Set(['a']) }),
     expected: 'a',
   },
 ];

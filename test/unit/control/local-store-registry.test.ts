@@ -6,22 +6,24 @@ import { expect, it } from '@jest/globals';
 import type { ControlEffect } from '../../../core/control/control-event.js';
 import { LocalStoreRegistry } from '../../../core/control/workers/local-store-registry.js';
 import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
-import { report, Scene } from './planner-fixture.js';
+import { report, PlannerFixture } from './planner-fixture.js';
 
 /**
  * Returns the verdict sent to worker `c`, whose local store is not the one in the ring, or null if none is
  * sent. The cluster's epochs are all above `epochsAbove`.
  */
 function answerTo(
-  change: (scene: Scene) => void,
+  change: (fixture: PlannerFixture) => void,
   epochsAbove = 5,
 ): { distrustReason: string; isOfAnotherCluster: boolean } | null {
-  const scene = new Scene((made) => {
-    made.wiped('c');
-    change(made);
+  const fixture = new PlannerFixture((created) => {
+    created.wiped('c');
+    change(created);
   });
-  const told: ControlEffect[] = [];
-  const register = new LocalStoreRegistry('controller', 'here', scene.workers, (effect) => told.push(effect));
+  const reported: ControlEffect[] = [];
+  const register = new LocalStoreRegistry('controller', 'here', fixture.workers, (effect) =>
+    reported.push(effect),
+  );
   const identity = { storeId: 'new-c', bootCount: 1, runId: 'run-c', home: 'here', position: 1, runs: [] };
   const store: WorkerReportOf<'store'> = {
     type: 'store',
@@ -32,17 +34,17 @@ function answerTo(
     quarantined: [],
   };
   register.startIncarnation([], epochsAbove);
-  scene.facts('c').store = { report: store, lastSeenAt: 0 };
-  register.compare(scene.view().record, 1);
-  const [answer] = told.flatMap((effect) =>
+  fixture.worker('c').store = { report: store, lastSeenAt: 0 };
+  register.compare(fixture.view().record, 1);
+  const [response] = reported.flatMap((effect) =>
     effect.type === 'send' && effect.request.type === 'compared' ? [effect.request] : [],
   );
-  return answer === undefined
+  return response === undefined
     ? null
-    : { distrustReason: answer.distrustReason, isOfAnotherCluster: answer.isOfAnotherCluster };
+    : { distrustReason: response.distrustReason, isOfAnotherCluster: response.isOfAnotherCluster };
 }
 
-const served = (scene: Scene) => scene.facts('c').replicas.set(0, report(false));
+const served = (fixture: PlannerFixture) => fixture.worker('c').replicas.set(0, report(false));
 
 it('allows a new local store to vote', () => {
   expect(answerTo(() => undefined)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
@@ -60,14 +62,14 @@ it('accepts a local store that was populated by an abandoned reconfiguration of 
 });
 
 it('sends no verdict until all replicas of the local store are reported', () => {
-  expect(answerTo((scene) => (scene.facts('c').complete = false))).toBeNull();
+  expect(answerTo((fixture) => (fixture.worker('c').complete = false))).toBeNull();
 });
 
 it('sends no verdict while the ring may be outdated and lack recently added voters', () => {
-  const alone = (scene: Scene) => {
-    served(scene);
-    scene.dead('b', 1_000);
-    scene.facts('b').compared = false;
+  const alone = (fixture: PlannerFixture) => {
+    served(fixture);
+    fixture.dead('b', 1_000);
+    fixture.worker('b').compared = false;
   };
   expect(answerTo(alone)).toBeNull();
 });

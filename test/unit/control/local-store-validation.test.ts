@@ -18,7 +18,7 @@ import {
   type RingMetadata,
 } from '../../../core/ring/ring-metadata.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
-import { Scene } from './planner-fixture.js';
+import { PlannerFixture } from './planner-fixture.js';
 
 type StoreReport = WorkerReportOf<'store'>;
 
@@ -39,7 +39,7 @@ beforeEach(() => {
   effects = [];
   workers = new WorkerDirectory();
   register = new LocalStoreRegistry('controller', 'here', workers, (effect) => effects.push(effect));
-  ({ record } = new Scene().view());
+  ({ record } = new PlannerFixture().view());
 });
 
 /** Builds the report that the local store sends in boot `bootCount`, listing all boots up to that one. */
@@ -57,26 +57,26 @@ function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreRe
   return { type: 'store', storeId, ...run, ...state, quarantined: [], ...change };
 }
 
-function hear(report: StoreReport, at: number): WorkerRecord {
-  const facts = workers.ensure('c', 0);
-  assert(facts !== undefined, 'there is room for a worker');
-  recordWorkerIdentity(facts, report.storeId, report.bootCount);
-  register.recordReport(facts, report, at);
-  return facts;
+function receiveReport(report: StoreReport, at: number): WorkerRecord {
+  const worker = workers.ensure('c', 0);
+  assert(worker !== undefined, 'there is room for a worker');
+  recordWorkerIdentity(worker, report.storeId, report.bootCount);
+  register.recordReport(worker, report, at);
+  return worker;
 }
 
 function notesOf(...stores: Partial<KnownLocalStore>[]): RingMetadata {
-  const usual = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
+  const defaults = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
   return {
     life: 'life',
     epochsAbove: 0,
     homes: ['here'],
-    stores: stores.map((store) => ({ ...usual, ...store })),
+    stores: stores.map((store) => ({ ...defaults, ...store })),
   };
 }
 
 /** Returns the verdicts sent to the worker: '' if it may vote, otherwise the reason why not. */
-function answers(readAt: number): string[] {
+function responses(readAt: number): string[] {
   effects.length = 0;
   register.compare(record, readAt);
   return effects.flatMap((effect) =>
@@ -87,62 +87,62 @@ function answers(readAt: number): string[] {
 describe('a newly opened local store', () => {
   it('is validated only after the ring is reread, as another controller may have updated it', () => {
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
-    hear(reportOf(2), 100);
-    expect(answers(99)).toEqual([]);
+    receiveReport(reportOf(2), 100);
+    expect(responses(99)).toEqual([]);
     register.inherit(notesOf({}));
-    expect(answers(100)).toEqual([expect.stringContaining('known boot is missing')]);
+    expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
   it('does not update the recorded metadata before it is validated', () => {
     register.inherit(notesOf({}));
-    hear(reportOf(2), 100);
+    receiveReport(reportOf(2), 100);
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
-    expect(answers(100)).toEqual([expect.stringContaining('known boot is missing')]);
-    hear(reportOf(3), 200);
-    expect(answers(200)).toEqual(['']);
+    expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);
+    receiveReport(reportOf(3), 200);
+    expect(responses(200)).toEqual(['']);
   });
 
   it.each([
     ['at the last known position (valid)', 20, ''],
     ['below the last known position (stale)', 21, 'earlier writes are missing'],
-  ])('is checked for a boot that starts %s', (_what, position, distrustReason) => {
+  ])('is checked for a boot that starts %s', (_title, position, distrustReason) => {
     register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
-    hear(reportOf(3), 100);
-    expect(answers(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
+    receiveReport(reportOf(3), 100);
+    expect(responses(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
   });
 
   it('is validated against the latest metadata from any version of the ring', () => {
     register.inherit(notesOf({}));
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
-    hear(reportOf(2), 100);
-    expect(answers(100)).toEqual([expect.stringContaining('known boot is missing')]);
+    receiveReport(reportOf(2), 100);
+    expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
   it('may not vote if it comes from a clone or an earlier incarnation of the cluster', () => {
     register.inherit(notesOf());
-    hear(reportOf(3, { home: 'elsewhere' }), 100);
-    expect(answers(100)).toEqual([expect.stringContaining('clone')]);
-    const facts = hear(reportOf(3, { storeId: 'stranger' }), 200);
-    facts.ringVersion = record.version + 1;
-    expect(answers(200)).toEqual([]);
+    receiveReport(reportOf(3, { home: 'elsewhere' }), 100);
+    expect(responses(100)).toEqual([expect.stringContaining('clone')]);
+    const worker = receiveReport(reportOf(3, { storeId: 'stranger' }), 200);
+    worker.ringVersion = record.version + 1;
+    expect(responses(200)).toEqual([]);
   });
 });
 
 it('tells all workers to trust the local store that survives an accepted data loss', () => {
-  const facts = hear(reportOf(3, { votes: true }), 100);
-  facts.distrustReason = 'its disk is stale';
-  const scene = new Scene();
+  const worker = receiveReport(reportOf(3, { votes: true }), 100);
+  worker.distrustReason = 'its disk is stale';
+  const fixture = new PlannerFixture();
   const other = workers.ensure('a', 0);
   assert(other !== undefined, 'there is room for a worker');
   other.store = { report: reportOf(1, { storeId: 'sa' }), lastSeenAt: 100 };
-  Object.assign(scene.partition, { epoch: 0, voters: [{ id: 'c', storeId }] });
-  register.compare(scene.view().record, 0);
-  const told = effects.flatMap((effect) =>
+  Object.assign(fixture.partition, { epoch: 0, voters: [{ id: 'c', storeId }] });
+  register.compare(fixture.view().record, 0);
+  const reported = effects.flatMap((effect) =>
     effect.type === 'send' && effect.request.type === 'trustBoots' ? [effect.worker] : [],
   );
-  expect(told.sort()).toEqual(['a', 'c']);
-  expect(facts.distrustReason).toBe('');
+  expect(reported.sort()).toEqual(['a', 'c']);
+  expect(worker.distrustReason).toBe('');
 });
 
 describe('the recorded local store metadata', () => {
@@ -162,17 +162,17 @@ describe('the recorded local store metadata', () => {
     register.inherit(notesOf({}));
     register.saved(0);
     expect(register.isDue(60_000)).toBe(false);
-    hear(reportOf(3, { votes: true, position: 30 }), 100);
+    receiveReport(reportOf(3, { votes: true, position: 30 }), 100);
     expect([59_999, 60_000].map((now) => register.isDue(now))).toEqual([false, true]);
     expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
     // An older report that arrives out of order.
-    hear(reportOf(3, { votes: true, position: 29 }), 101);
+    receiveReport(reportOf(3, { votes: true, position: 29 }), 101);
     expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
   });
 
   it('keeps a reported vote eligibility when an older report arrives late', () => {
-    hear(reportOf(3, { votes: true }), 100);
-    expect(hear(reportOf(3), 101).store?.report.votes).toBe(true);
+    receiveReport(reportOf(3, { votes: true }), 100);
+    expect(receiveReport(reportOf(3), 101).store?.report.votes).toBe(true);
   });
 
   it('permanently records the partitions and epochs of accepted data loss, across controllers', () => {
@@ -191,7 +191,7 @@ describe('the recorded local store metadata', () => {
     next.inherit(notes);
     expect([next.hasLoss, next.buildMetadata(record).losses]).toEqual([true, losses]);
     register = next;
-    hear(reportOf(3), 100);
+    receiveReport(reportOf(3), 100);
     register.compare(record, 100);
     expect(effects).toMatchObject([{ request: { type: 'compared', distrustReason: '', losses } }]);
   });

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import { planStorageCleanup } from '../../../core/control/planning/plan-storage-cleanup.js';
 import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { Scene } from './planner-fixture.js';
+import { PlannerFixture } from './planner-fixture.js';
 
 const oldest = { number: 3, bytes: 1_000, isRetained: false };
 
@@ -24,10 +24,10 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
 }
 
 /** Returns the planned commands when worker `c` is low on disk space and has two quarantined local stores. */
-function ordersFor(change: (scene: Scene) => void = () => undefined, report = storeReport({})) {
-  const scene = new Scene(change);
-  Object.assign(scene.facts('c'), { runId: 'run-c', store: { report, lastSeenAt: 0 } });
-  return planStorageCleanup(scene.view());
+function ordersFor(change: (fixture: PlannerFixture) => void = () => undefined, report = storeReport({})) {
+  const fixture = new PlannerFixture(change);
+  Object.assign(fixture.worker('c'), { runId: 'run-c', store: { report, lastSeenAt: 0 } });
+  return planStorageCleanup(fixture.view());
 }
 
 const deletion = { type: 'deleteQuarantined', storeId: 'sc', runId: 'run-c', number: 3 };
@@ -38,32 +38,35 @@ describe('quarantined local stores', () => {
   });
 
   it('are deleted before the replicas on that worker are rebuilt, which may need the space', () => {
-    const orders = ordersFor((scene) => {
-      scene.partition.voters[2] = { id: 'c', storeId: 'lost' };
-      scene.facts('c').replicas.clear();
+    const orders = ordersFor((fixture) => {
+      fixture.partition.voters[2] = { id: 'c', storeId: 'lost' };
+      fixture.worker('c').replicas.clear();
     });
     expect(orders).toEqual([{ worker: 'c', request: deletion }]);
   });
 
-  it.each<[string, (scene: Scene) => void]>([
-    ['another replica is down', (scene) => scene.dead('b', 1_000)],
-    ['another replica has a new disk', (scene) => scene.wiped('b')],
+  it.each<[string, (fixture: PlannerFixture) => void]>([
+    ['another replica is down', (fixture) => fixture.dead('b', 1_000)],
+    ['another replica has a new disk', (fixture) => fixture.wiped('b')],
     [
       'no primary is serving',
-      (scene) => Object.assign(scene.facts('a').replicas.get(0) ?? {}, { serving: false }),
+      (fixture) => Object.assign(fixture.worker('a').replicas.get(0) ?? {}, { serving: false }),
     ],
     [
       'another replica has corrupt rows',
-      (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { corrupt: true }),
+      (fixture) => Object.assign(fixture.worker('b').replicas.get(0) ?? {}, { corrupt: true }),
     ],
-    ['they may hold data that is missing after an accepted loss', (scene) => (scene.hasLoss = true)],
-    ['the promises of another replica are not known yet', (scene) => (scene.facts('b').compared = false)],
-    ['another local store is untrusted', (scene) => (scene.facts('b').distrustReason = 'stale disk')],
+    ['they may hold data that is missing after an accepted loss', (fixture) => (fixture.hasLoss = true)],
+    [
+      'the promises of another replica are not known yet',
+      (fixture) => (fixture.worker('b').compared = false),
+    ],
+    ['another local store is untrusted', (fixture) => (fixture.worker('b').distrustReason = 'stale disk')],
     [
       'another replica is not synced yet',
-      (scene) => Object.assign(scene.facts('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
+      (fixture) => Object.assign(fixture.worker('b').replicas.get(0) ?? {}, { syncedEpoch: 4 }),
     ],
-  ])('are kept while %s', (_why, change) => {
+  ])('are kept while %s', (_title, change) => {
     expect(ordersFor(change).filter(({ worker }) => worker === 'c')).toEqual([]);
   });
 
@@ -88,22 +91,23 @@ describe('replicas that were removed from the ring', () => {
     ['never had data', { syncedEpoch: 0, lastSeq: 0 }, 0],
   ])(
     'are deleted only if they have data and the voters are in sync: a replica that %s',
-    (_which, report, orders) => {
-      const leave = (scene: Scene) => {
-        scene.partition.voters[2] = { id: 'd', storeId: 'sd' };
-        Object.assign(scene.facts('c').replicas.get(0) ?? {}, report);
+    (_title, report, orders) => {
+      const leave = (fixture: PlannerFixture) => {
+        fixture.partition.voters[2] = { id: 'd', storeId: 'sd' };
+        Object.assign(fixture.worker('c').replicas.get(0) ?? {}, report);
       };
       expect(ordersFor(leave, storeReport({ quarantined: [] }))).toHaveLength(orders);
-      const alone = (scene: Scene) => {
-        leave(scene);
-        scene.dead('b', 1_000);
+      const alone = (fixture: PlannerFixture) => {
+        leave(fixture);
+        fixture.dead('b', 1_000);
       };
       expect(ordersFor(alone, storeReport({ quarantined: [] }))).toEqual([]);
     },
   );
 
   it('are kept until their local store is validated, because it may belong to another cluster', () => {
-    const leave = (scene: Scene) => (scene.partition.voters[2] = { id: 'c', storeId: 'its own' });
+    const leave = (fixture: PlannerFixture) =>
+      (fixture.partition.voters[2] = { id: 'c', storeId: 'its own' });
     expect(ordersFor(leave, storeReport({ votes: false }))).toEqual([]);
     expect(ordersFor(leave, storeReport({ votes: true, hasDiskPressure: false }))).toHaveLength(1);
   });
@@ -111,24 +115,24 @@ describe('replicas that were removed from the ring', () => {
 
 describe('an untrusted local store', () => {
   const report = storeReport({ votes: false, quarantined: [] });
-  const doubted = (scene: Scene) => (scene.facts('c').distrustReason = 'stale disk');
-  const apart = (scene: Scene) => {
-    doubted(scene);
-    scene.dead('b', 1_000);
+  const distrusted = (fixture: PlannerFixture) => (fixture.worker('c').distrustReason = 'stale disk');
+  const apart = (fixture: PlannerFixture) => {
+    distrusted(fixture);
+    fixture.dead('b', 1_000);
   };
 
   it('is quarantined only while other replicas have all the data', () => {
     const order = { type: 'quarantine', storeId: 'sc', runId: 'run-c', reason: 'stale disk' };
-    expect(ordersFor(doubted, report)).toEqual([{ worker: 'c', request: order }]);
+    expect(ordersFor(distrusted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
     disableRule('discard-needs-quorum');
     expect(ordersFor(apart, report)).toHaveLength(1);
   });
 
   it('is kept while an unsafe recovery is pending, because it may have the most data', () => {
-    const begins = (scene: Scene) => {
-      doubted(scene);
-      Object.assign(scene.partition, { epoch: 0 });
+    const begins = (fixture: PlannerFixture) => {
+      distrusted(fixture);
+      Object.assign(fixture.partition, { epoch: 0 });
     };
     expect(ordersFor(begins, report)).toEqual([]);
   });

@@ -19,7 +19,7 @@ const epoch = 5;
  * One partition with in-sync voters `a` (the primary), `b` and `c`, and a spare worker `d`. The `change`
  * callback modifies this initial state.
  */
-export class Scene {
+export class PlannerFixture {
   readonly workers = new WorkerDirectory();
   readonly partition: PartitionRecord = {
     epoch,
@@ -39,7 +39,7 @@ export class Scene {
   ownAttempt = 0;
   publishedVersion = 0;
 
-  constructor(change: (scene: Scene) => void = () => undefined) {
+  constructor(change: (fixture: PlannerFixture) => void = () => undefined) {
     const port = {
       host: 'h',
       peerPort: 1,
@@ -52,30 +52,30 @@ export class Scene {
       ['a', 'b', 'c', 'd'].map((id) => ({ id, ...port })),
       now,
     );
-    for (const facts of this.workers.all()) {
-      Object.assign(facts, {
-        storeId: `s${facts.id}`,
+    for (const worker of this.workers.all()) {
+      Object.assign(worker, {
+        storeId: `s${worker.id}`,
         bootCount: 1,
         connected: true,
         complete: true,
         compared: true,
       });
-      facts.store = confirmedStore(facts);
-      recordContact(facts, null, now);
-      facts.peersAt = now;
-      if (facts.id !== 'd') facts.replicas.set(0, report(facts.id === 'a'));
+      worker.store = confirmedStore(worker);
+      recordContact(worker, null, now);
+      worker.peersAt = now;
+      if (worker.id !== 'd') worker.replicas.set(0, report(worker.id === 'a'));
     }
     change(this);
   }
 
-  facts(id: string): WorkerRecord {
-    const facts = this.workers.get(id);
-    if (facts === undefined) throw new Error(`no ${id}`);
-    return facts;
+  worker(id: string): WorkerRecord {
+    const worker = this.workers.get(id);
+    if (worker === undefined) throw new Error(`no ${id}`);
+    return worker;
   }
 
   dead(id: string, sinceMs: number): void {
-    Object.assign(this.facts(id), {
+    Object.assign(this.worker(id), {
       liveness: 'dead',
       lostBy: 'silence',
       deadAt: now - sinceMs,
@@ -84,23 +84,23 @@ export class Scene {
   }
 
   wiped(id: string): void {
-    Object.assign(this.facts(id), { storeId: `new-${id}`, replicas: new Map() });
+    Object.assign(this.worker(id), { storeId: `new-${id}`, replicas: new Map() });
   }
 
   learner(id: string, storeId: string, caughtUp: boolean): void {
     this.partition.learners.push({ id, storeId });
-    this.facts('a').replicas.get(0)?.followers.push({ id, storeId, caughtUp, lag: 0 });
+    this.worker('a').replicas.get(0)?.followers.push({ id, storeId, caughtUp, lag: 0 });
   }
 
   cut(id: string, ...others: string[]): void {
     for (const other of others) {
-      this.facts(id).peers.set(other, { connected: false });
-      this.facts(other).peers.set(id, { connected: false });
+      this.worker(id).peers.set(other, { connected: false });
+      this.worker(other).peers.set(id, { connected: false });
     }
   }
 
-  hears(id: string, other: string): void {
-    this.facts(id).peers.set(other, { connected: true });
+  connect(id: string, other: string): void {
+    this.worker(id).peers.set(other, { connected: true });
   }
 
   view(): PlannerInput {

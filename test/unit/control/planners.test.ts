@@ -4,12 +4,12 @@ import { planFailovers } from '../../../core/control/planning/plan-failover.js';
 import { planHandovers } from '../../../core/control/planning/plan-rebalance.js';
 import { planReplacements } from '../../../core/control/planning/plan-replacement.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { report, Scene } from './planner-fixture.js';
+import { report, PlannerFixture } from './planner-fixture.js';
 
-const failovers: [string, (scene: Scene) => void, string][] = [
+const failovers: [string, (fixture: PlannerFixture) => void, string][] = [
   ['is not planned in a healthy cluster', () => undefined, ''],
   ['is planned for a dead primary', (s) => s.dead('a', 0), 'its primary a is unreachable'],
-  ['is planned for a restarted primary', (s) => (s.facts('a').bootCount = 2), 'its primary a restarted'],
+  ['is planned for a restarted primary', (s) => (s.worker('a').bootCount = 2), 'its primary a restarted'],
   [
     'is planned for a primary with a new disk',
     (s) => s.wiped('a'),
@@ -39,7 +39,7 @@ const failovers: [string, (scene: Scene) => void, string][] = [
   ],
   [
     'is planned for a promise above the epoch in the ring',
-    (s) => s.facts('b').replicas.set(0, { ...report(false), promisedEpoch: 8 }),
+    (s) => s.worker('b').replicas.set(0, { ...report(false), promisedEpoch: 8 }),
     'an earlier reconfiguration did not complete',
   ],
   [
@@ -66,13 +66,13 @@ const failovers: [string, (scene: Scene) => void, string][] = [
   ],
   [
     'is planned for a primary that is not serving',
-    (s) => s.facts('a').replicas.set(0, report(false)),
+    (s) => s.worker('a').replicas.set(0, report(false)),
     'its primary a is not serving',
   ],
   [
     'is not planned for a primary that has not received the ring yet',
     (s) => {
-      s.facts('a').replicas.set(0, report(false));
+      s.worker('a').replicas.set(0, report(false));
       s.publishedVersion = 3;
     },
     '',
@@ -90,38 +90,38 @@ const failovers: [string, (scene: Scene) => void, string][] = [
 
 describe('failover', () => {
   it.each(failovers)('%s', (_name, change, reason) => {
-    const scene = new Scene(change);
-    const { tasks: orders } = planFailovers(scene.view(), scene.memory());
+    const fixture = new PlannerFixture(change);
+    const { tasks: orders } = planFailovers(fixture.view(), fixture.memory());
     expect(orders).toHaveLength(reason === '' ? 0 : 1);
     if (reason !== '') expect(orders[0]?.reason).toContain(reason);
   });
 
   it('reports partitions without quorum', () => {
-    const scene = new Scene((s) => {
+    const fixture = new PlannerFixture((s) => {
       s.dead('a', 0);
       s.wiped('c');
     });
-    expect([...planFailovers(scene.view(), scene.memory()).withoutQuorum.keys()]).toEqual([0]);
+    expect([...planFailovers(fixture.view(), fixture.memory()).withoutQuorum.keys()]).toEqual([0]);
   });
 
   it('excludes a partitioned primary from leader selection', () => {
-    const scene = new Scene((s) => s.cut('a', 'b', 'c'));
-    const [order] = planFailovers(scene.view(), scene.memory()).tasks;
+    const fixture = new PlannerFixture((s) => s.cut('a', 'b', 'c'));
+    const [order] = planFailovers(fixture.view(), fixture.memory()).tasks;
     expect([...(order?.excluded ?? [])]).toEqual(['a']);
   });
 
   it('prefers a restarted primary as the new leader, and avoids a worker with a full disk', () => {
-    const restarted = new Scene((s) => (s.facts('a').bootCount = 2));
+    const restarted = new PlannerFixture((s) => (s.worker('a').bootCount = 2));
     expect(planFailovers(restarted.view(), restarted.memory()).tasks[0]?.preferred[0]).toBe('a');
-    const full = new Scene((s) => {
+    const full = new PlannerFixture((s) => {
       s.dead('a', 0);
-      s.facts('b').diskFull = true;
+      s.worker('b').diskFull = true;
     });
     expect(planFailovers(full.view(), full.memory()).tasks[0]?.preferred[0]).toBe('c');
   });
 });
 
-const replacements: [string, (scene: Scene) => void, string][] = [
+const replacements: [string, (fixture: PlannerFixture) => void, string][] = [
   ['plans nothing in a healthy cluster', () => undefined, ''],
   ['plans nothing for a voter that is briefly down', (s) => s.dead('c', 10_000), ''],
   [
@@ -158,7 +158,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     'adds no learner on a worker with a full disk',
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
-      s.facts('d').diskFull = true;
+      s.worker('d').diskFull = true;
     },
     '',
   ],
@@ -191,7 +191,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     (s) => {
       s.desired = { voters: ['a', 'b', 'd'], primary: 'a' };
       s.learner('d', 'sd', true);
-      for (const id of ['b', 'c']) s.facts(id).liveness = 'unknown';
+      for (const id of ['b', 'c']) s.worker(id).liveness = 'unknown';
     },
     '',
   ],
@@ -218,7 +218,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
     'plans nothing while the primary is not serving',
     (s) => {
       s.wiped('c');
-      s.facts('a').replicas.set(0, report(false));
+      s.worker('a').replicas.set(0, report(false));
     },
     '',
   ],
@@ -226,7 +226,7 @@ const replacements: [string, (scene: Scene) => void, string][] = [
 
 describe('replacement', () => {
   it.each(replacements)('%s', (_name, change, expected) => {
-    const { changes, tasks: orders } = planReplacements(new Scene(change).view(), () => false, 0);
+    const { changes, tasks: orders } = planReplacements(new PlannerFixture(change).view(), () => false, 0);
     const text = [
       ...changes.map(({ action, learner }) => `${action} ${learner.id}/${learner.storeId}`),
       ...orders.map(({ replacement }) => {
@@ -239,36 +239,36 @@ describe('replacement', () => {
   });
 
   it('adds no learner beyond the concurrent transfer limit', () => {
-    const scene = new Scene((s) => s.wiped('c'));
-    expect(planReplacements(scene.view(), () => false, defaultLimits.maxConcurrentTransfers).changes).toEqual(
-      [],
-    );
+    const fixture = new PlannerFixture((s) => s.wiped('c'));
+    expect(
+      planReplacements(fixture.view(), () => false, defaultLimits.maxConcurrentTransfers).changes,
+    ).toEqual([]);
   });
 });
 
-const handovers: [string, (scene: Scene) => void, string][] = [
+const handovers: [string, (fixture: PlannerFixture) => void, string][] = [
   ['plans nothing in a healthy cluster', () => undefined, ''],
-  ['moves the primary off a worker that is shutting down', (s) => (s.facts('a').leaving = true), 'b'],
-  ['moves the primary off a full disk', (s) => (s.facts('a').diskFull = true), 'b'],
+  ['moves the primary off a worker that is shutting down', (s) => (s.worker('a').leaving = true), 'b'],
+  ['moves the primary off a full disk', (s) => (s.worker('a').diskFull = true), 'b'],
   [
     'waits when a disk has just filled up, because others may follow',
     (s) => {
-      Object.assign(s.facts('a'), { diskFull: true, diskFullSince: s.view().now - 500 });
+      Object.assign(s.worker('a'), { diskFull: true, diskFullSince: s.view().now - 500 });
     },
     '',
   ],
   [
     'keeps the primary on a full disk if too few other voters have free space',
     (s) => {
-      s.facts('a').diskFull = true;
-      s.facts('c').diskFull = true;
+      s.worker('a').diskFull = true;
+      s.worker('c').diskFull = true;
     },
     '',
   ],
   [
     'keeps the primary on a full disk while another voter is down',
     (s) => {
-      s.facts('a').diskFull = true;
+      s.worker('a').diskFull = true;
       s.dead('c', 0);
     },
     '',
@@ -277,7 +277,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     'does not rebalance right after a disk has filled up',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
-      Object.assign(s.facts('b'), { diskFull: true, diskFullSince: s.view().now - 10_000 });
+      Object.assign(s.worker('b'), { diskFull: true, diskFullSince: s.view().now - 10_000 });
     },
     '',
   ],
@@ -285,7 +285,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     'rebalances when a disk has been full for a long time',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
-      s.facts('b').diskFull = true;
+      s.worker('b').diskFull = true;
     },
     'c',
   ],
@@ -293,12 +293,12 @@ const handovers: [string, (scene: Scene) => void, string][] = [
     'does not rebalance while two disks are full',
     (s) => {
       s.desired = { voters: ['a', 'b', 'c'], primary: 'c' };
-      s.facts('a').diskFull = true;
-      s.facts('b').diskFull = true;
+      s.worker('a').diskFull = true;
+      s.worker('b').diskFull = true;
     },
     '',
   ],
-  ['moves the primary off a worker that is no longer expected', (s) => (s.facts('a').expected = null), 'b'],
+  ['moves the primary off a worker that is no longer expected', (s) => (s.worker('a').expected = null), 'b'],
   ['rebalances primaries', (s) => (s.desired = { voters: ['a', 'b', 'c'], primary: 'c' }), 'c'],
   [
     'does not rebalance primaries while another controller is active',
@@ -319,26 +319,26 @@ const handovers: [string, (scene: Scene) => void, string][] = [
   [
     'skips a target that is also shutting down',
     (s) => {
-      s.facts('a').leaving = true;
-      s.facts('b').leaving = true;
+      s.worker('a').leaving = true;
+      s.worker('b').leaving = true;
     },
     'c',
   ],
   [
     'skips a target that is not in sync',
     (s) => {
-      s.facts('a').leaving = true;
+      s.worker('a').leaving = true;
       const followers = report(true).followers.map((follower) => ({
         ...follower,
         caughtUp: follower.id === 'c',
       }));
-      s.facts('a').replicas.set(0, { ...report(true), followers });
+      s.worker('a').replicas.set(0, { ...report(true), followers });
     },
     'c',
   ],
   [
     'moves the primary off a corrupt replica',
-    (s) => s.facts('a').replicas.set(0, { ...report(true), corrupt: true }),
+    (s) => s.worker('a').replicas.set(0, { ...report(true), corrupt: true }),
     'b',
   ],
   [
@@ -355,7 +355,7 @@ const handovers: [string, (scene: Scene) => void, string][] = [
 
 describe('handover', () => {
   it.each(handovers)('%s', (_name, change, target) => {
-    const orders = planHandovers(new Scene(change).view(), () => false);
+    const orders = planHandovers(new PlannerFixture(change).view(), () => false);
     expect(orders.map((order) => order.preferred[0]).join()).toBe(target);
     for (const order of orders) expect(order.pauseFor?.id).toBe(target);
   });

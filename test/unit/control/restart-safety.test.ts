@@ -5,20 +5,20 @@ import { describe, expect, it } from '@jest/globals';
 import { restartSafety, type RestartSafety } from '../../../core/control/status/restart-safety.js';
 import { formatRestartSafety } from '../../../core/status-snapshot/restart-safety-message.js';
 import { settledCluster } from './expectations.js';
-import { Scene } from './planner-fixture.js';
+import { PlannerFixture } from './planner-fixture.js';
 
 const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 
-function safetyOf(change?: (scene: Scene) => void): RestartSafety[] {
-  const view = new Scene(change).view();
+function safetyOf(change?: (fixture: PlannerFixture) => void): RestartSafety[] {
+  const view = new PlannerFixture(change).view();
   const { now, record, workers } = view;
   const rest = { isAbsent: false, life: '', branch: 0, halted: '', waitingFor: '', loss: null, batches: [] };
   return restartSafety({ now, topology: shape, record, view, workers, ...rest });
 }
 
 const lagging = (...ids: string[]) => {
-  return (scene: Scene) => {
-    for (const follower of scene.facts('a').replicas.get(0)?.followers ?? []) {
+  return (fixture: PlannerFixture) => {
+    for (const follower of fixture.worker('a').replicas.get(0)?.followers ?? []) {
       if (ids.includes(follower.id)) Object.assign(follower, { caughtUp: false, lag: 9 });
     }
   };
@@ -36,7 +36,7 @@ describe('restart safety', () => {
   });
 
   it('allows only the dead worker to restart while one is dead', () => {
-    const found = safetyOf((scene) => scene.dead('c', 1_000));
+    const found = safetyOf((fixture) => fixture.dead('c', 1_000));
     expect(idsOf(found, ({ safe }) => safe)).toEqual(['c']);
     // The quorum needs two of `a`, `b` and `c`. Worker `d` has no replica.
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(['a', 'b']);

@@ -4,11 +4,13 @@ import type {
   ReconfigurationTask,
   ReconfigurationOutcome,
 } from '../../../core/control/reconfiguration-task.js';
-import { Scene } from './planner-fixture.js';
+import { PlannerFixture } from './planner-fixture.js';
 
 function memoryAfter(epoch: number, attempt: number): RetryBackoff {
   const memory = new RetryBackoff('c1');
-  const { record } = new Scene((scene) => Object.assign(scene.partition, { epoch, attempt })).view();
+  const { record } = new PlannerFixture((fixture) =>
+    Object.assign(fixture.partition, { epoch, attempt }),
+  ).view();
   memory.inherit(record);
   return memory;
 }
@@ -43,7 +45,7 @@ describe('the reconfiguration timeout', () => {
   it('is the default if no reconfiguration was pending when the controller started', () => {
     const memory = memoryAfter(5, 5);
     expect(memory.timeoutFactor(0)).toBe(1);
-    memory.inherit(new Scene((scene) => (scene.partition.attempt = 7)).view().record);
+    memory.inherit(new PlannerFixture((fixture) => (fixture.partition.attempt = 7)).view().record);
     expect(memory.timeoutFactor(0)).toBe(1);
   });
 });

@@ -2,13 +2,13 @@
 import { expect, it } from '@jest/globals';
 import { RingUpdater } from '../../../core/control/ring/ring-updater.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { Scene } from './planner-fixture.js';
+import { PlannerFixture } from './planner-fixture.js';
 
 function setUp() {
-  const scene = new Scene();
-  const { record, workers } = scene.view();
+  const fixture = new PlannerFixture();
+  const { record, workers } = fixture.view();
   const notes = { life: '', epochsAbove: 0, homes: [], stores: [] };
-  const keeper = {
+  const updater = {
     inherit: () => undefined,
     buildMetadata: () => notes,
     startIncarnation: () => undefined,
@@ -17,7 +17,7 @@ function setUp() {
   };
   let token = 0;
   let stored = record;
-  const document = new RingUpdater('cluster', defaultLimits, keeper, (effect) => {
+  const document = new RingUpdater('cluster', defaultLimits, updater, (effect) => {
     if (effect.type === 'load' || effect.type === 'swap') ({ token } = effect);
     if (effect.type === 'swap') stored = effect.record;
   });
@@ -56,20 +56,20 @@ it('keeps distrusting an outdated ring, however often it is reloaded', () => {
 it('does not consider the ring outdated when only one worker reports an out-of-range epoch', () => {
   const { document, record, worker, workers, read } = setUp();
   document.epochs.setTime(1, Date.UTC(2026, 1));
-  const tell = (id: string, promisedEpoch: number) => {
-    const teller = workers.get(id);
-    if (teller !== undefined) document.observePromises(teller, 0, [{ promisedEpoch }], 4);
+  const report = (id: string, promisedEpoch: number) => {
+    const reporter = workers.get(id);
+    if (reporter !== undefined) document.observePromises(reporter, 0, [{ promisedEpoch }], 4);
     return document.trusted;
   };
   const later = record.epochCounter + 2 ** 30;
-  expect(tell(worker.id, Number.MAX_SAFE_INTEGER)).toBe(true);
-  expect(tell(worker.id, later)).toBe(true);
+  expect(report(worker.id, Number.MAX_SAFE_INTEGER)).toBe(true);
+  expect(report(worker.id, later)).toBe(true);
   read(1_000);
   expect([document.trusted, document.seen.epoch < later]).toEqual([true, true]);
   // Two workers are trusted, because the controller's own clock may be the wrong one.
   const [, other] = workers.all();
-  expect(tell(other?.id ?? '', Number.MAX_SAFE_INTEGER)).toBe(true);
-  expect(tell(other?.id ?? '', later)).toBe(false);
+  expect(report(other?.id ?? '', Number.MAX_SAFE_INTEGER)).toBe(true);
+  expect(report(other?.id ?? '', later)).toBe(false);
 });
 
 it('does not consider the ring outdated on the report of a worker whose run ID is unknown', () => {

@@ -1,19 +1,19 @@
 import { expect, it } from '@jest/globals';
 import { SettlingPartitionTracker } from '../../../core/control/status/settling-partitions.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { report, Scene } from './planner-fixture.js';
+import { report, PlannerFixture } from './planner-fixture.js';
 
 it('gives a primary a few heartbeats after each change to report that it is serving', () => {
   const settling = new SettlingPartitionTracker();
-  const scene = new Scene((begun) => begun.facts('a').replicas.set(0, report(false)));
-  const view = scene.view();
+  const fixture = new PlannerFixture((initial) => initial.worker('a').replicas.set(0, report(false)));
+  const view = fixture.view();
   const { now } = view;
   const laterMs = 10 * defaultLimits.heartbeatIntervalMs;
   settling.update({ ...view, isBusy: () => true });
   settling.update({ ...view, now: now + laterMs });
   expect(settling.isAboutToServe(0, now + laterMs)).toBe(true);
   expect(settling.isAboutToServe(0, now + 2 * laterMs)).toBe(false);
-  scene.facts('a').replicas.set(0, report(true));
+  fixture.worker('a').replicas.set(0, report(true));
   settling.update({ ...view, now: now + 2 * laterMs });
   expect(settling.isAboutToServe(0, now + 2 * laterMs)).toBe(true);
 });

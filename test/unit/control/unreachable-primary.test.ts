@@ -2,15 +2,15 @@
 import { describe, expect, it } from '@jest/globals';
 import { planFailovers } from '../../../core/control/planning/plan-failover.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { Scene } from './planner-fixture.js';
+import { PlannerFixture } from './planner-fixture.js';
 
-const cases: [string, (scene: Scene) => void, string][] = [
+const cases: [string, (fixture: PlannerFixture) => void, string][] = [
   [
     'waits for a dead primary in its grace period, however long the controller was isolated',
     (s) => {
       s.dead('a', 60_000);
-      s.facts('a').graceUntil = s.view().now + 1;
-      for (const id of ['b', 'c']) s.facts(id).peersAt = -Infinity;
+      s.worker('a').graceUntil = s.view().now + 1;
+      for (const id of ['b', 'c']) s.worker(id).peersAt = -Infinity;
     },
     '',
   ],
@@ -18,7 +18,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'waits for an unresponsive primary that a follower can reach',
     (s) => {
       s.dead('a', 0);
-      s.hears('b', 'a');
+      s.connect('b', 'a');
     },
     '',
   ],
@@ -26,8 +26,8 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces an unresponsive primary if the follower that reaches it is only reachable by relay',
     (s) => {
       s.dead('a', 0);
-      s.hears('b', 'a');
-      s.facts('b').connected = false;
+      s.connect('b', 'a');
+      s.worker('b').connected = false;
     },
     'its primary a is unreachable',
   ],
@@ -35,7 +35,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces an unresponsive primary that only a non-replica can reach',
     (s) => {
       s.dead('a', 0);
-      s.hears('d', 'a');
+      s.connect('d', 'a');
     },
     'its primary a is unreachable',
   ],
@@ -43,8 +43,8 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a primary that refuses connections, regardless of peer reports',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').lostBy = 'refusal';
-      s.hears('b', 'a');
+      s.worker('a').lostBy = 'refusal';
+      s.connect('b', 'a');
     },
     'its primary a is unreachable',
   ],
@@ -52,8 +52,8 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces an unresponsive primary if the report of the follower that reaches it is stale',
     (s) => {
       s.dead('a', 0);
-      s.hears('b', 'a');
-      s.facts('b').peersAt -= defaultLimits.heartbeatTimeoutMs + 1;
+      s.connect('b', 'a');
+      s.worker('b').peersAt -= defaultLimits.heartbeatTimeoutMs + 1;
     },
     'its primary a is unreachable',
   ],
@@ -61,7 +61,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a primary that only a follower has been able to reach for a long time',
     (s) => {
       s.dead('a', 5_000);
-      s.hears('b', 'a');
+      s.connect('b', 'a');
     },
     'its primary a is unreachable',
   ],
@@ -69,8 +69,8 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'waits for a primary in its grace period if only one follower reports it unreachable',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').graceUntil = s.view().now + 1;
-      s.facts('c').peersAt = -Infinity;
+      s.worker('a').graceUntil = s.view().now + 1;
+      s.worker('c').peersAt = -Infinity;
     },
     '',
   ],
@@ -78,7 +78,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a primary in its grace period that no follower can reach',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').graceUntil = s.view().now + 1;
+      s.worker('a').graceUntil = s.view().now + 1;
     },
     'its primary a is unreachable',
   ],
@@ -86,7 +86,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a dead primary whose grace period has ended',
     (s) => {
       s.dead('a', 0);
-      s.facts('a').graceUntil = s.view().now;
+      s.worker('a').graceUntil = s.view().now;
     },
     'its primary a is unreachable',
   ],
@@ -94,7 +94,7 @@ const cases: [string, (scene: Scene) => void, string][] = [
     'replaces a dead primary that is already fenced, even in its grace period',
     (s) => {
       s.dead('a', 0);
-      Object.assign(s.facts('a'), { graceUntil: Infinity });
+      Object.assign(s.worker('a'), { graceUntil: Infinity });
       s.partition.attempt = 7;
       s.ownAttempt = 7;
     },
@@ -104,8 +104,8 @@ const cases: [string, (scene: Scene) => void, string][] = [
 
 describe('failover', () => {
   it.each(cases)('%s', (_name, change, reason) => {
-    const scene = new Scene(change);
-    const { tasks: orders } = planFailovers(scene.view(), scene.memory());
+    const fixture = new PlannerFixture(change);
+    const { tasks: orders } = planFailovers(fixture.view(), fixture.memory());
     expect(orders).toHaveLength(reason === '' ? 0 : 1);
     if (reason !== '') expect(orders[0]?.reason).toContain(reason);
   });

@@ -5,9 +5,9 @@
 import { describe, expect, it } from '@jest/globals';
 import { findUnconfirmedDataLoss } from '../../../core/control/planning/unsafe-recovery.js';
 import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
-import { expectFull, expectIntact, settledCluster } from './expectations.js';
+import { expectFullyReplicated, expectIntact, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
-import { report, Scene } from './planner-fixture.js';
+import { report, PlannerFixture } from './planner-fixture.js';
 
 const small = { partitionCount: 8, workers: 4 };
 const lostWorkers = ['w1', 'w2'];
@@ -64,7 +64,7 @@ describe('after two of three disks are lost', () => {
     cluster.confirmedLossToken = loss(cluster)?.token ?? '';
     cluster.run(30_000);
     expect(loss(cluster)).toBeNull();
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     const accepted = cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted');
     expect(accepted.map(({ fields }) => fields.count)).toEqual([partitions.length]);
     expectIntact(cluster);
@@ -88,7 +88,7 @@ describe('after two of three disks are lost', () => {
     cluster.confirmedLossToken = code;
     cluster.run(30_000);
     expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
   });
 });
 
@@ -106,7 +106,7 @@ it('offers no confirmation code until the replacement delay has passed', () => {
 it.each([
   ['', false],
   [', even under a controller that never saw the old disks', true],
-])('reports that partitions with no remaining disk will restart empty%s', (_when, isNew) => {
+])('reports that partitions with no remaining disk will restart empty%s', (_title, isNew) => {
   const cluster = settledCluster({ partitionCount: 4, workers: 3 });
   cluster.writeAll();
   for (const id of ['w0', 'w1', 'w2']) cluster.worker(id).kill();
@@ -117,25 +117,25 @@ it.each([
   expect(loss(cluster)?.emptyPartitions).toEqual([0, 1, 2, 3]);
   cluster.confirmedLossToken = loss(cluster)?.token ?? '';
   cluster.run(30_000);
-  expectFull(cluster);
+  expectFullyReplicated(cluster);
 });
 
 it('derives a different code for each combination of disks, log positions and epoch', () => {
-  const others: ((scene: Scene) => void)[] = [
+  const others: ((fixture: PlannerFixture) => void)[] = [
     () => undefined,
     ({ partition }) => (partition.epoch += 1),
-    (scene) => (scene.facts('a').storeId = 'yet another'),
-    (scene) => (scene.facts('c').storeId = 'new-c'),
-    (scene) => scene.facts('c').replicas.set(0, { ...report(false), lastSeq: 11 }),
-    (scene) => scene.facts('c').replicas.set(0, { ...report(false), syncedEpoch: 4 }),
+    (fixture) => (fixture.worker('a').storeId = 'yet another'),
+    (fixture) => (fixture.worker('c').storeId = 'new-c'),
+    (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), lastSeq: 11 }),
+    (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), syncedEpoch: 4 }),
   ];
   const codes = others.map((change) => {
-    const scene = new Scene((changed) => {
+    const fixture = new PlannerFixture((changed) => {
       for (const id of ['a', 'b']) changed.wiped(id);
       changed.unserved = 'its primary has another store';
       change(changed);
     });
-    return findUnconfirmedDataLoss(scene.view())?.code;
+    return findUnconfirmedDataLoss(fixture.view())?.code;
   });
   expect(codes).not.toContain(undefined);
   expect(new Set(codes).size).toBe(others.length);
@@ -144,14 +144,14 @@ it('derives a different code for each combination of disks, log positions and ep
 describe('the surviving data of a partition', () => {
   /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
   function allWiped(change: Partial<WorkerRecord> = {}) {
-    const scene = new Scene((changed) => {
+    const fixture = new PlannerFixture((changed) => {
       for (const id of ['a', 'b', 'c']) changed.wiped(id);
       changed.partition.learners.push({ id: 'd', storeId: 'sd' });
-      changed.facts('d').replicas.set(0, { ...report(false), syncedEpoch: 5, lastSeq: 40 });
+      changed.worker('d').replicas.set(0, { ...report(false), syncedEpoch: 5, lastSeq: 40 });
       changed.unserved = 'its primary has another store';
-      Object.assign(changed.facts('d'), change);
+      Object.assign(changed.worker('d'), change);
     });
-    return findUnconfirmedDataLoss(scene.view())?.partitions[0];
+    return findUnconfirmedDataLoss(fixture.view())?.partitions[0];
   }
 
   it('can come from a learner, so the partition does not restart empty', () => {

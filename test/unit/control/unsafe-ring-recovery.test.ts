@@ -4,7 +4,7 @@
  */
 import { expect, it } from '@jest/globals';
 import type { Controller } from '../../../operator/controller.js';
-import { expectFull, expectIntact, settledCluster } from './expectations.js';
+import { expectFullyReplicated, expectIntact, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
 const small = { partitionCount: 4, workers: 4 };
@@ -45,7 +45,7 @@ it.each(['wiped', 'never'] as const)(
     }
     expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(true);
     if (comesBack === 'never') for (const id of ['w1', 'w2']) cluster.worker(id).start({ wiped: true });
-    expectFull(cluster);
+    expectFullyReplicated(cluster);
     expectIntact(cluster);
   },
 );
@@ -60,6 +60,6 @@ it('invalidates the confirmation code once one of the disks returns', () => {
   cluster.confirmedLossToken = code;
   cluster.run(30_000);
   expect(cluster.notes.some(({ fields }) => fields.event === 'data_loss_accepted')).toBe(false);
-  expectFull(cluster);
+  expectFullyReplicated(cluster);
   expectIntact(cluster);
 });

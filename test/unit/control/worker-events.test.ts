@@ -3,9 +3,9 @@ import { describe, expect, it } from '@jest/globals';
 import { settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
 
-const awayMs = 3_000;
+const downtimeMs = 3_000;
 
-function saidToBeBack(cluster: FakeCluster): unknown[] {
+function recoveredWorkers(cluster: FakeCluster): unknown[] {
   return cluster.notes
     .filter(({ fields }) => fields.event === 'worker_recovered')
     .map(({ fields }) => fields.worker);
@@ -16,30 +16,30 @@ describe('a worker that connects', () => {
     const cluster = settledCluster();
     const late = cluster.addWorker('w9');
     late.alive = false;
-    cluster.run(awayMs);
+    cluster.run(downtimeMs);
     expect(cluster.controllers.get('c1')?.status().workers.at(-1)).toMatchObject({
       id: 'w9',
       state: 'unreachable',
     });
     late.start();
-    cluster.run(awayMs);
+    cluster.run(downtimeMs);
     expect(cluster.controllers.get('c1')?.status().workers.at(-1)).toMatchObject({
       id: 'w9',
       state: 'ready',
     });
-    expect(saidToBeBack(cluster)).toEqual([]);
+    expect(recoveredWorkers(cluster)).toEqual([]);
   });
 
   it.each([
-    ['after a short outage', awayMs],
+    ['after a short outage', downtimeMs],
     ['after its replicas were moved', 60_000],
-  ])('%s is reported as recovered', (_when, ms) => {
+  ])('%s is reported as recovered', (_title, ms) => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(ms);
     cluster.worker('w1').start();
-    cluster.run(awayMs);
-    expect(saidToBeBack(cluster)).toEqual(['w1']);
+    cluster.run(downtimeMs);
+    expect(recoveredWorkers(cluster)).toEqual(['w1']);
   });
 
   it('is reported as recovered by a controller that started while it was down', () => {
@@ -47,9 +47,9 @@ describe('a worker that connects', () => {
     cluster.worker('w1').kill();
     cluster.stopController();
     cluster.startController('c2');
-    cluster.run(awayMs);
+    cluster.run(downtimeMs);
     cluster.worker('w1').start();
-    cluster.run(awayMs);
-    expect(saidToBeBack(cluster)).toEqual(['w1']);
+    cluster.run(downtimeMs);
+    expect(recoveredWorkers(cluster)).toEqual(['w1']);
   });
 });

@@ -19,20 +19,20 @@ import { Coordinator } from '../../../node/cluster/coordinator/coordinator.js';
 import type { CoordinatorOptions } from '../../../node/cluster/coordinator/coordinator-options.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 
-export interface AskedWrite {
+export interface PendingWrite {
   partition: number;
   epoch: number;
   operation: WriteOperation;
   done: (outcome: WriteOutcome) => void;
 }
-export interface AskedRead {
+export interface PendingRead {
   partition: number;
   epoch: number;
   operation: ReadOperation;
   done: (outcome: ReadOutcome) => void;
 }
 
-export interface AskedRange {
+export interface PendingRangeRead {
   partition: number;
   epoch: number;
   read: RangeRead;
@@ -42,9 +42,9 @@ export interface AskedRange {
 /** Local replicas that record each request and leave it pending until the test completes it. */
 export class ScriptedReplicas implements LocalReplicas {
   record: RingRecord | null = null;
-  readonly writes: AskedWrite[] = [];
-  readonly reads: AskedRead[] = [];
-  readonly rangeReads: AskedRange[] = [];
+  readonly writes: PendingWrite[] = [];
+  readonly reads: PendingRead[] = [];
+  readonly rangeReads: PendingRangeRead[] = [];
 
   ring(): RingRecord | null {
     return this.record;
@@ -88,16 +88,16 @@ export class ScriptedReplicas implements LocalReplicas {
     throw new Error('watches are not supported by this harness');
   }
 
-  takeWrite(): AskedWrite {
-    const asked = this.writes.shift();
-    assert(asked !== undefined, 'a write reached this replica');
-    return asked;
+  takeWrite(): PendingWrite {
+    const requested = this.writes.shift();
+    assert(requested !== undefined, 'a write reached this replica');
+    return requested;
   }
 
-  takeRead(): AskedRead {
-    const asked = this.reads.shift();
-    assert(asked !== undefined, 'a read reached this replica');
-    return asked;
+  takeRead(): PendingRead {
+    const requested = this.reads.shift();
+    assert(requested !== undefined, 'a read reached this replica');
+    return requested;
   }
 }
 
@@ -107,7 +107,7 @@ interface Side {
 }
 
 /** Two connected workers, `a` and `b`. A third worker, `c`, is always unreachable. */
-export class JoinedWorkers {
+export class CoordinatorHarness {
   now = 1_000;
   connected = true;
   readonly a: Side;

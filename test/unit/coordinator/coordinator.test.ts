@@ -4,10 +4,10 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { applied, found, get, JoinedWorkers, put } from './coordinator-harness.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
+import { buildRing } from '../../support/ring-builder.js';
 
-let workers: JoinedWorkers;
+let workers: CoordinatorHarness;
 let written: WriteOutcome[];
 let readBack: ReadOutcome[];
 
@@ -22,19 +22,19 @@ const notApplied = (reason: NotAppliedReason): WriteOutcome & ReadOutcome => ({
 });
 
 beforeEach(() => {
-  workers = new JoinedWorkers();
+  workers = new CoordinatorHarness();
   written = [];
   readBack = [];
 });
 
 describe('a request for a local primary', () => {
   it('is passed to the local replica with the epoch from the ring', () => {
-    workers.publish(ringOf(1, 4, 'a'));
+    workers.publish(buildRing(1, 4, 'a'));
     write();
-    const asked = workers.a.replicas.takeWrite();
-    expect(asked).toMatchObject({ partition: 0, epoch: 4, operation: put() });
+    const requested = workers.a.replicas.takeWrite();
+    expect(requested).toMatchObject({ partition: 0, epoch: 4, operation: put() });
     expect(written).toEqual([]);
-    asked.done(applied);
+    requested.done(applied);
     expect(written).toEqual([applied]);
     expect(workers.a.coordinator.counts).toMatchObject({ inFlight: 0, forwarded: 0 });
   });
@@ -42,7 +42,7 @@ describe('a request for a local primary', () => {
   it.each<NotAppliedReason>(['full', 'overloaded', 'idempotencyConflict'])(
     'fails immediately on a non-retryable rejection: %s',
     (reason) => {
-      workers.publish(ringOf(1, 4, 'a'));
+      workers.publish(buildRing(1, 4, 'a'));
       write();
       workers.a.replicas.takeWrite().done(notApplied(reason));
       expect(written).toEqual([notApplied(reason)]);
@@ -52,7 +52,7 @@ describe('a request for a local primary', () => {
   it.each<NotAppliedReason>(['moved', 'moving', 'noQuorum', 'unavailable'])(
     'is retried after a delay on a transient rejection: %s',
     (reason) => {
-      workers.publish(ringOf(1, 4, 'a'));
+      workers.publish(buildRing(1, 4, 'a'));
       write();
       read();
       workers.a.replicas.takeWrite().done(notApplied(reason));
@@ -67,10 +67,10 @@ describe('a request for a local primary', () => {
   );
 
   it('fails as not applied, with the last reason, at the deadline', () => {
-    workers.publish(ringOf(1, 4, 'a'));
+    workers.publish(buildRing(1, 4, 'a'));
     write();
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
-      for (const asked of workers.a.replicas.writes.splice(0)) asked.done(notApplied('noQuorum'));
+      for (const requested of workers.a.replicas.writes.splice(0)) requested.done(notApplied('noQuorum'));
       expect(written).toEqual([]);
       workers.pass(50);
     }
@@ -79,7 +79,7 @@ describe('a request for a local primary', () => {
   });
 
   it('has an unknown outcome if it is a write that times out, and late responses are ignored', () => {
-    workers.publish(ringOf(1, 4, 'a'));
+    workers.publish(buildRing(1, 4, 'a'));
     write();
     read();
     workers.pass(workers.limits.requestDeadlineMs);
@@ -93,16 +93,16 @@ describe('a request for a local primary', () => {
 
 describe('a request for a remote primary', () => {
   it('is forwarded once with all fields, and the full response is returned', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     const operation = put({
       precondition: { type: 'ifMatch', versions: [{ epoch: 3, seq: 9 }] },
       idempotencyKey: 'order 66',
     });
     write(operation);
     workers.deliver();
-    const asked = workers.b.replicas.takeWrite();
-    expect(asked).toMatchObject({ partition: 0, epoch: 4, operation });
-    asked.done(applied);
+    const requested = workers.b.replicas.takeWrite();
+    expect(requested).toMatchObject({ partition: 0, epoch: 4, operation });
+    requested.done(applied);
     workers.deliver();
     expect(written).toEqual([applied]);
   });
@@ -115,7 +115,7 @@ describe('a request for a remote primary', () => {
     { type: 'notApplied', reason: 'full', detail: 'the disk is full' },
     { ...applied, created: false, replayed: true, acks: 3 },
   ])('returns every kind of write outcome: %j', (outcome) => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();
     workers.b.replicas.takeWrite().done(outcome);
@@ -128,44 +128,44 @@ describe('a request for a remote primary', () => {
     { type: 'missing', partition: 0, staleMs: 12.5 },
     { type: 'notApplied', reason: 'overloaded', detail: 'too much' },
   ])('returns every kind of read outcome: %j', (outcome) => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     read({});
     workers.deliver();
-    const asked = workers.b.replicas.takeRead();
-    expect(asked.operation).toEqual(get({}));
-    asked.done(outcome);
+    const requested = workers.b.replicas.takeRead();
+    expect(requested.operation).toEqual(get({}));
+    requested.done(outcome);
     workers.deliver();
     expect(readBack).toEqual([outcome]);
   });
 
   it('returns the length of the value instead of the value for a head-only read', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     read({ headOnly: true });
     workers.deliver();
-    const asked = workers.b.replicas.takeRead();
-    expect(asked.operation).toEqual(get({ headOnly: true }));
-    asked.done(found);
+    const requested = workers.b.replicas.takeRead();
+    expect(requested.operation).toEqual(get({ headOnly: true }));
+    requested.done(found);
     workers.deliver();
     const row = { version: { epoch: 1, seq: 7 }, contentType: 'text/plain', value: new Uint8Array(0) };
     expect(readBack).toEqual([{ ...found, row, valueBytes: 1 }]);
   });
 
   it('is never forwarded twice, even if the two rings point at each other', () => {
-    workers.a.replicas.record = ringOf(1, 4, 'b');
-    workers.b.replicas.record = ringOf(2, 5, 'a');
+    workers.a.replicas.record = buildRing(1, 4, 'b');
+    workers.b.replicas.record = buildRing(2, 5, 'a');
     write();
     workers.deliver();
     workers.b.replicas.takeWrite().done(notApplied('moved'));
     workers.deliver();
     expect(workers.wire).toEqual([]);
     expect(written).toEqual([]);
-    workers.publish(ringOf(2, 5, 'a'));
+    workers.publish(buildRing(2, 5, 'a'));
     workers.a.replicas.takeWrite().done(applied);
     expect(written).toEqual([applied]);
   });
 
   it('is written once when every frame is duplicated', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver(2);
     expect(workers.b.replicas.writes).toHaveLength(1);
@@ -175,10 +175,10 @@ describe('a request for a remote primary', () => {
   });
 
   it('is rejected if the key is not in the specified partition', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.b.replicas.record = {
-      ...ringOf(1, 4, 'b'),
+      ...buildRing(1, 4, 'b'),
       partitionCount: 65_536,
     };
     workers.deliver();
@@ -189,7 +189,7 @@ describe('a request for a remote primary', () => {
   });
 
   it('waits for the peer to connect', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     workers.disconnect();
     write();
     expect(workers.wire).toEqual([]);
@@ -201,7 +201,7 @@ describe('a request for a remote primary', () => {
   });
 
   it('reports how many replicas are reachable when it times out', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     workers.disconnect();
     write();
     workers.pass(workers.limits.requestDeadlineMs);
@@ -215,7 +215,7 @@ describe('a request for a remote primary', () => {
   });
 
   it('gets a response even if the reason is too long or not printable ASCII', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();
     workers.b.replicas.takeWrite().done({ type: 'unknown', reason: 'é\n'.repeat(400) });
@@ -226,11 +226,11 @@ describe('a request for a remote primary', () => {
 
 describe('a failover', () => {
   it('only delays a request that found no reachable primary', () => {
-    workers.publish(ringOf(1, 4, 'c'));
+    workers.publish(buildRing(1, 4, 'c'));
     write();
     read();
     expect(workers.wire).toEqual([]);
-    workers.publish(ringOf(2, 5, 'b'));
+    workers.publish(buildRing(2, 5, 'b'));
     workers.deliver();
     workers.b.replicas.takeWrite().done(applied);
     workers.b.replicas.takeRead().done(found);
@@ -240,23 +240,23 @@ describe('a failover', () => {
   });
 
   it('gives a forwarded write an unknown outcome and retries a read when the connection closes', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     read();
     workers.deliver();
     workers.disconnect();
     expect(written).toEqual([{ type: 'unknown', reason: 'the connection to b ended before it answered' }]);
-    workers.publish(ringOf(2, 5, 'a'));
+    workers.publish(buildRing(2, 5, 'a'));
     workers.a.replicas.takeRead().done(found);
     expect(readBack).toEqual([found]);
     expect(workers.a.coordinator.counts.forwardFailures).toBe(2);
   });
 
   it('retries on the new primary a read that the old one has not responded to', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     read();
     workers.deliver();
-    workers.publish(ringOf(2, 5, 'a'));
+    workers.publish(buildRing(2, 5, 'a'));
     workers.a.replicas.takeRead().done(found);
     workers.b.replicas.takeRead().done({ type: 'missing', partition: 0, staleMs: null });
     workers.deliver();
@@ -264,19 +264,19 @@ describe('a failover', () => {
   });
 
   it('does not trigger retries for unaffected partitions', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();
     workers.b.replicas.takeWrite().done(notApplied('moving'));
     workers.deliver();
-    workers.publish(ringOf(2, 4, 'b'));
+    workers.publish(buildRing(2, 4, 'b'));
     expect(workers.wire).toEqual([]);
-    workers.publish(ringOf(3, 6, 'b'));
+    workers.publish(buildRing(3, 6, 'b'));
     expect(workers.wire).toHaveLength(1);
   });
 
   it('retries a read whose message was dropped', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     read();
     workers.wire.length = 0;
     workers.pass(1_000);
@@ -289,12 +289,12 @@ describe('a failover', () => {
 
 describe('an idempotency key', () => {
   const breakAndRecover = () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     write({ idempotencyKey: 'k', precondition: { type: 'ifNoneMatch', versions: null } });
     workers.deliver();
     workers.disconnect();
     expect(written).toEqual([]);
-    workers.publish(ringOf(2, 5, 'a'));
+    workers.publish(buildRing(2, 5, 'a'));
     return workers.a.replicas.takeWrite();
   };
 
@@ -322,7 +322,7 @@ describe('an idempotency key', () => {
     breakAndRecover().done(notApplied('moving'));
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
       workers.pass(50);
-      for (const asked of workers.a.replicas.writes.splice(0)) asked.done(notApplied('moving'));
+      for (const requested of workers.a.replicas.writes.splice(0)) requested.done(notApplied('moving'));
     }
     expect(written).toMatchObject([{ type: 'unknown' }]);
   });
@@ -332,7 +332,7 @@ describe('reads that any replica can serve', () => {
   it.each([{ consistency: 'eventual' as const }, { minVersion: { epoch: 4, seq: 3 } }])(
     'try the local replica first, then the primary: %j',
     (changes) => {
-      workers.publish(ringOf(1, 4, 'b'));
+      workers.publish(buildRing(1, 4, 'b'));
       read(changes);
       workers.a.replicas.takeRead().done(notApplied('unavailable'));
       workers.pass(50);
@@ -344,7 +344,7 @@ describe('reads that any replica can serve', () => {
   );
 
   it('succeed without a primary or a quorum', () => {
-    workers.publish(ringOf(1, 4, 'b'));
+    workers.publish(buildRing(1, 4, 'b'));
     workers.disconnect();
     read({ consistency: 'eventual' });
     workers.a.replicas.takeRead().done(found);
@@ -354,8 +354,8 @@ describe('reads that any replica can serve', () => {
 
 describe('admission', () => {
   it('rejects requests above the count or byte limit, and accepts them again later', () => {
-    workers = new JoinedWorkers({ maxRequests: 2, maxRequestBytes: 10 });
-    workers.publish(ringOf(1, 4, 'a'));
+    workers = new CoordinatorHarness({ maxRequests: 2, maxRequestBytes: 10 });
+    workers.publish(buildRing(1, 4, 'a'));
     write({ value: new Uint8Array(8) });
     write({ value: new Uint8Array(8) });
     expect(written).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }]);
@@ -369,8 +369,8 @@ describe('admission', () => {
   });
 
   it('also limits requests forwarded by peers', () => {
-    workers = new JoinedWorkers({ maxRequests: 1 });
-    workers.publish(ringOf(1, 4, 'b'));
+    workers = new CoordinatorHarness({ maxRequests: 1 });
+    workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();
     workers.pass(workers.limits.requestDeadlineMs);
@@ -383,7 +383,7 @@ describe('admission', () => {
 
   it('queues a request until the initial ring arrives', () => {
     write();
-    workers.publish(ringOf(1, 1, 'a'));
+    workers.publish(buildRing(1, 1, 'a'));
     workers.a.replicas.takeWrite().done(applied);
     expect(written).toEqual([applied]);
   });

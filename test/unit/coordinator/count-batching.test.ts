@@ -21,7 +21,7 @@ it('spreads a count of many keys over several event loop iterations', () => {
     bytesMax: 1,
     consistency: 'linearizable',
   } as const;
-  const question = {
+  const query = {
     partitions,
     start: Uint8Array.of(1),
     end: null,
@@ -29,10 +29,10 @@ it('spreads a count of many keys over several event loop iterations', () => {
     delimiter: nothing,
     ...form,
   };
-  const answers: RangeResponse[] = [];
+  const responses: RangeResponse[] = [];
   const budget = new EventLoopBudget(1_500, (run) => turns.push(run));
-  new LocalPageReader(local, budget, question, (answer) => answers.push(answer)).start();
+  new LocalPageReader(local, budget, query, (response) => responses.push(response)).start();
   expect(reads).toBe(1);
   while (turns.length > 0) turns.shift()?.();
-  expect(answers.map(({ count }) => count)).toEqual([200_000]);
+  expect(responses.map(({ count }) => count)).toEqual([200_000]);
 });

@@ -6,7 +6,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { toForwardWriteMessage } from '../../../node/cluster/coordinator/forward-message.js';
 import { InboundForwards } from '../../../node/cluster/coordinator/inbound-forwards.js';
 import { LargeWriteLimiter } from '../../../node/cluster/coordinator/large-write-limiter.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 import { put, ScriptedReplicas } from './coordinator-harness.js';
 
 /** First request IDs of two boots. IDs start at the wall clock time in microseconds. */
@@ -20,7 +20,7 @@ class Receiver {
   private readonly requests: InboundForwards;
 
   constructor() {
-    this.replicas.record = ringOf(1, 1, 'b');
+    this.replicas.record = buildRing(1, 1, 'b');
     const local = this.replicas;
     this.requests = new InboundForwards({
       limits: defaultLimits,

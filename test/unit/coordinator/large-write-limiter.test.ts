@@ -5,10 +5,10 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { ringOf } from '../../support/ring-builder.js';
-import { applied, found, get, JoinedWorkers, put } from './coordinator-harness.js';
+import { buildRing } from '../../support/ring-builder.js';
+import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 
-let workers: JoinedWorkers;
+let workers: CoordinatorHarness;
 let written: WriteOutcome[];
 let readBack: ReadOutcome[];
 
@@ -28,8 +28,8 @@ describe('a congested peer connection', () => {
 
   beforeEach(() => {
     calls = [];
-    workers = new JoinedWorkers({ whenWritable: (_peer, run) => calls.push(run) });
-    workers.publish(ringOf(1, 4, 'b'));
+    workers = new CoordinatorHarness({ whenWritable: (_peer, run) => calls.push(run) });
+    workers.publish(buildRing(1, 4, 'b'));
   });
 
   it('sends small writes immediately, and a large write once there is capacity', () => {
@@ -65,8 +65,8 @@ describe('a congested peer connection', () => {
 
 it('rejects reads of large values, but not small ones, while the send queue is long', () => {
   let bulkBytes = 0;
-  workers = new JoinedWorkers({ bulkBytesTo: () => bulkBytes });
-  workers.publish(ringOf(1, 4, 'b'));
+  workers = new CoordinatorHarness({ bulkBytesTo: () => bulkBytes });
+  workers.publish(buildRing(1, 4, 'b'));
   read();
   read();
   workers.deliver();
@@ -83,17 +83,17 @@ describe('a primary that receives more writes than its disks can handle', () => 
   const value = new Uint8Array(1024 * 1024);
 
   beforeEach(() => {
-    workers = new JoinedWorkers();
-    workers.publish(ringOf(1, 4, 'a'));
+    workers = new CoordinatorHarness();
+    workers.publish(buildRing(1, 4, 'a'));
     for (let count = 0; count < 20; count += 1) write({ value });
   });
 
   it('admits some large values and all small ones', () => {
-    const begun = workers.a.replicas.writes.length;
-    expect(begun).toBeGreaterThan(0);
-    expect(begun).toBeLessThan(20);
+    const started = workers.a.replicas.writes.length;
+    expect(started).toBeGreaterThan(0);
+    expect(started).toBeLessThan(20);
     write();
-    expect(workers.a.replicas.writes).toHaveLength(begun + 1);
+    expect(workers.a.replicas.writes).toHaveLength(started + 1);
   });
 
   it('admits queued writes as earlier ones commit', () => {
@@ -103,16 +103,16 @@ describe('a primary that receives more writes than its disks can handle', () => 
 
   it('rejects writes that have been queued too long, while they are certainly not applied', () => {
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
-    const begun = workers.a.replicas.writes.length;
-    expect(begun).toBeLessThan(10);
-    expect(written).toHaveLength(20 - begun);
+    const started = workers.a.replicas.writes.length;
+    expect(started).toBeLessThan(10);
+    expect(written).toHaveLength(20 - started);
     expect(written[0]).toMatchObject(overloaded);
   });
 
   it('admits one more write before the deadline when the earlier ones are stalled', () => {
-    const begun = workers.a.replicas.writes.length;
+    const started = workers.a.replicas.writes.length;
     workers.pass(workers.limits.requestDeadlineMs * 0.4);
-    expect(workers.a.replicas.writes).toHaveLength(begun + 1);
+    expect(workers.a.replicas.writes).toHaveLength(started + 1);
     expect(written).toEqual([]);
   });
 
@@ -128,8 +128,8 @@ describe('a primary that receives more writes than its disks can handle', () => 
 it('rejects queued writes sooner when commits are slow, but admits one to detect a recovery', () => {
   const { requestDeadlineMs } = defaultLimits;
   const value = new Uint8Array(1024 * 1024);
-  workers = new JoinedWorkers();
-  workers.publish(ringOf(1, 4, 'a'));
+  workers = new CoordinatorHarness();
+  workers.publish(buildRing(1, 4, 'a'));
   write({ value });
   workers.pass(requestDeadlineMs * 0.6);
   workers.a.replicas.takeWrite().done(applied);
@@ -144,12 +144,12 @@ it('rejects queued writes sooner when commits are slow, but admits one to detect
 });
 
 it('admits a large value with little time left if no other write is in flight', () => {
-  workers = new JoinedWorkers();
-  workers.publish(ringOf(1, 4, 'a'));
+  workers = new CoordinatorHarness();
+  workers.publish(buildRing(1, 4, 'a'));
   write({ value: large });
   workers.pass(workers.limits.requestDeadlineMs * 0.6);
   workers.a.replicas.takeWrite().done({ type: 'notApplied', reason: 'moved', detail: '' });
-  workers.publish(ringOf(2, 5, 'a'));
+  workers.publish(buildRing(2, 5, 'a'));
   workers.pass(200);
   expect(workers.a.replicas.writes).toHaveLength(1);
   expect(written).toEqual([]);

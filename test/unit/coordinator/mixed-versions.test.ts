@@ -6,8 +6,8 @@ import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { defaultOperationFields, toStoreOperation } from '../../../node/service/store-operations.js';
 import { unconditional, type Condition } from '../../../node/service/write.js';
-import { ringOf } from '../../support/ring-builder.js';
-import { JoinedWorkers } from './coordinator-harness.js';
+import { buildRing } from '../../support/ring-builder.js';
+import { CoordinatorHarness } from './coordinator-harness.js';
 
 const [key, value] = [Buffer.from('session'), Buffer.from('ada')];
 
@@ -21,8 +21,8 @@ function putWithTtl(condition: Condition): WriteOperation {
 }
 
 function forward(operation: WriteOperation, isPrimaryCurrent: boolean) {
-  const workers = new JoinedWorkers({ hasCapability: () => isPrimaryCurrent });
-  for (const { replicas } of [workers.a, workers.b]) replicas.record = ringOf(1, 1, 'b');
+  const workers = new CoordinatorHarness({ hasCapability: () => isPrimaryCurrent });
+  for (const { replicas } of [workers.a, workers.b]) replicas.record = buildRing(1, 1, 'b');
   const outcomes: WriteOutcome[] = [];
   workers.a.coordinator.write(operation, (outcome) => outcomes.push(outcome));
   workers.deliver();

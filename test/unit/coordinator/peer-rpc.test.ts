@@ -3,25 +3,25 @@ import type { PeerMessage } from '../../../core/protocol/messages/peer-message.j
 import { decode, u32 } from '../../../core/protocol/wire/wire.js';
 import { PeerRpc } from '../../../node/cluster/coordinator/peer-rpc.js';
 
-function asked() {
+function setUp() {
   const sent: PeerMessage[] = [];
   const send = (_peer: string, message: PeerMessage) => void sent.push(message);
   const clock = { now: () => 0, wall: () => 0 };
   const rpc = new PeerRpc({ clock, send, isConnected: () => true });
-  rpc.register('number', (body, answer) => {
+  rpc.register('number', (body, response) => {
     decode(u32, body);
-    answer(body);
+    response(body);
   });
   rpc.register('change', () => undefined);
-  const ask = (id: number, kind: string, body: Uint8Array) =>
+  const request = (id: number, kind: string, body: Uint8Array) =>
     rpc.peerMessage('b', { type: 'rpcRequest', id, kind, body, deadlineMs: 1_000 });
   const results = () =>
     sent.map((message) => (message.type === 'rpcResponse' ? message.result : message.type));
-  return { ask, results };
+  return { ask: request, results };
 }
 
 it('responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
-  const { ask, results } = asked();
+  const { ask, results } = setUp();
   for (let id = 0; id < 1_000; id += 1) ask(id, 'number', new Uint8Array(3));
   ask(1_000, 'number', new Uint8Array(4));
   expect(new Set(results().slice(0, 1_000))).toEqual(new Set(['unknownKind']));
@@ -29,7 +29,7 @@ it('responds to a malformed RPC with unknownKind, without using up a concurrency
 });
 
 it('limits pending RPCs separately for each kind', () => {
-  const { ask, results } = asked();
+  const { ask, results } = setUp();
   for (let id = 0; id < 1_000; id += 1) ask(id, 'change', new Uint8Array(0));
   ask(1_000, 'number', new Uint8Array(4));
   expect(new Set(results().slice(0, -1))).toEqual(new Set(['overloaded']));

@@ -17,7 +17,7 @@ import type { LocalReplicas } from '../../../node/ports.js';
 import type { ModelRow } from '../../simulation/storage/model-table.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import '../../support/property-seed.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const workers = ['a', 'b', 'c'];
@@ -34,7 +34,7 @@ class Cluster {
   private readonly ring: RingRecord;
 
   constructor(keys: readonly string[], valueBytes = 3) {
-    const base = ringOf(1, 3, 'a');
+    const base = buildRing(1, 3, 'a');
     const record = base.partitions[0];
     if (record === undefined) throw new Error('a ring has partitions');
     this.ring = {
@@ -94,10 +94,10 @@ class Cluster {
         const found = readModelRange(this.partitions.get(partition) ?? new Map(), 0, read);
         // Some partitions respond asynchronously, like a primary that must confirm the read with its
         // followers.
-        const answer = () =>
+        const response = () =>
           done(isPrimary(partition) && found !== 'corrupt' ? { type: 'found', ...found } : moved);
-        if (partition % 2 === 0) answer();
-        else this.work.push(answer);
+        if (partition % 2 === 0) response();
+        else this.work.push(response);
       },
     };
   }
@@ -123,7 +123,7 @@ class Cluster {
     } while (this.now < end || this.work.length > 0);
   }
 
-  ask(changes: Partial<RangeQuery> & { text?: string } = {}): RangeResult {
+  request(changes: Partial<RangeQuery> & { text?: string } = {}): RangeResult {
     const { text = '', ...others } = changes;
     const prefix = bytes(text);
     const query: RangeQuery = {
@@ -163,18 +163,18 @@ const name = fc.stringMatching(/^[ab/{}é]{1,7}$/);
 
 describe('a listing across all partitions', () => {
   it('pages through the sorted keys in both directions, with delimiters and values', () => {
-    const wanted = fc.constantFrom('keys' as const, 'values' as const);
+    const desired = fc.constantFrom('keys' as const, 'values' as const);
     const options = fc.record({
       prefix: fc.constantFrom('', 'a', 'a/', '{a}', 'é'),
       delimiter: fc.constantFrom('', '/'),
       limit: fc.integer({ min: 1, max: 9 }),
       bytesMax: fc.constantFrom(1, 20, 1_000_000),
       isReverse: fc.boolean(),
-      wanted,
+      wanted: desired,
     });
     fc.assert(
-      fc.property(fc.uniqueArray(name, { maxLength: 60 }), options, (keys, asked) => {
-        const { prefix, delimiter, isReverse, ...others } = asked;
+      fc.property(fc.uniqueArray(name, { maxLength: 60 }), options, (keys, requested) => {
+        const { prefix, delimiter, isReverse, ...others } = requested;
         const cluster = new Cluster(keys);
         const sorted = keys
           .filter((key) => key.startsWith(prefix))
@@ -185,7 +185,7 @@ describe('a listing across all partitions', () => {
         let range = rangeOfPrefix(bytes(prefix));
         for (let pages = 0; pages <= expected.length; pages += 1) {
           const query = { ...others, isReverse, range, delimiter: bytes(delimiter) };
-          const result = cluster.ask({ text: prefix, ...query });
+          const result = cluster.request({ text: prefix, ...query });
           seen.push(...namesOf(result));
           if (result.type !== 'found' || result.next === null) break;
           expect(result.rows.length).toBeGreaterThan(0);
@@ -199,13 +199,16 @@ describe('a listing across all partitions', () => {
 
   it('fills the page when more keys remain', () => {
     const keys = Array.from({ length: 500 }, (_, index) => `key-${index}`);
-    const result = new Cluster(keys).ask({ limit: 100 });
+    const result = new Cluster(keys).request({ limit: 100 });
     expect(namesOf(result)).toEqual([...keys].sort().slice(0, 100));
   });
 
   it('counts keys without returning them', () => {
     const keys = Array.from({ length: 300 }, (_, index) => `${index % 2}/${index}`);
-    expect(new Cluster(keys).ask({ text: '1/', wanted: 'count' })).toMatchObject({ count: 150, rows: [] });
+    expect(new Cluster(keys).request({ text: '1/', wanted: 'count' })).toMatchObject({
+      count: 150,
+      rows: [],
+    });
   });
 });
 
@@ -215,10 +218,10 @@ describe('a listing with an unavailable worker', () => {
   it('fails with the reason instead of omitting keys', () => {
     const cluster = new Cluster(keys);
     cluster.refusing.add('b');
-    expect(cluster.ask()).toEqual({ type: 'notApplied', reason: 'moved', detail: 'not here' });
+    expect(cluster.request()).toEqual({ type: 'notApplied', reason: 'moved', detail: 'not here' });
     cluster.refusing.clear();
     cluster.silent.add('c');
-    expect(cluster.ask()).toMatchObject({ type: 'notApplied', reason: 'unavailable' });
+    expect(cluster.request()).toMatchObject({ type: 'notApplied', reason: 'unavailable' });
   });
 
   it('is retried and succeeds when the worker recovers', () => {

@@ -1,10 +1,10 @@
 /** Tests which worker a request is routed to. */
 import { describe, expect, it } from '@jest/globals';
 import { routeToPrimary, routeToVoter } from '../../../node/cluster/coordinator/route.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 
 const record = (primary: string) => {
-  const partition = ringOf(1, 4, primary).partitions[0];
+  const partition = buildRing(1, 4, primary).partitions[0];
   if (partition === undefined) throw new Error('the ring has a partition');
   return partition;
 };

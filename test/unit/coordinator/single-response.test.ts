@@ -1,9 +1,9 @@
 /** Property test: every request gets exactly one response under any sequence of faults and responses. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { applied, found, get, JoinedWorkers, put } from './coordinator-harness.js';
+import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 
 const moved: WriteOutcome = { type: 'notApplied', reason: 'moved', detail: '' };
 
@@ -23,39 +23,40 @@ describe('the coordinator', () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const workers = new JoinedWorkers();
-        const answers: number[] = [];
+        const workers = new CoordinatorHarness();
+        const responses: number[] = [];
         let version = 1;
-        workers.publish(ringOf(version, version, 'b'));
-        const ask = (kind: string) => {
-          const index = answers.push(0) - 1;
+        workers.publish(buildRing(version, version, 'b'));
+        const request = (kind: string) => {
+          const index = responses.push(0) - 1;
           const done = () => {
-            answers[index] = (answers[index] ?? 0) + 1;
+            responses[index] = (responses[index] ?? 0) + 1;
           };
           if (kind === 'read') workers.a.coordinator.read(get(), done);
           else workers.a.coordinator.write(put({ idempotencyKey: kind === 'keyed' ? 'k' : '' }), done);
         };
-        const answer = () => {
+        const response = () => {
           for (const { replicas } of [workers.a, workers.b]) {
-            for (const asked of replicas.writes.splice(0, 2)) asked.done(version % 3 ? applied : moved);
-            for (const asked of replicas.reads.splice(0, 2)) asked.done(found);
+            for (const requested of replicas.writes.splice(0, 2))
+              requested.done(version % 3 ? applied : moved);
+            for (const requested of replicas.reads.splice(0, 2)) requested.done(found);
           }
         };
         const actions: Record<(typeof steps)[number], () => void> = {
-          write: () => ask('write'),
-          read: () => ask('read'),
-          keyed: () => ask('keyed'),
+          write: () => request('write'),
+          read: () => request('read'),
+          keyed: () => request('keyed'),
           deliver: () => workers.deliver(),
-          answer,
+          answer: response,
           lose: () => void workers.wire.splice(0, 1),
           cut: () => workers.disconnect(),
           join: () => workers.reconnect(),
-          ring: () => workers.publish(ringOf((version += 1), version, version % 2 ? 'b' : 'a')),
+          ring: () => workers.publish(buildRing((version += 1), version, version % 2 ? 'b' : 'a')),
           time: () => workers.pass(150),
         };
         for (const name of steps) actions[name]();
         workers.pass(workers.limits.requestDeadlineMs);
-        expect(answers).toEqual(answers.map(() => 1));
+        expect(responses).toEqual(responses.map(() => 1));
         expect(workers.a.coordinator.counts.inFlight).toBe(0);
       }),
     );

@@ -4,12 +4,12 @@
  */
 import { expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { ringOf } from '../../support/ring-builder.js';
-import { found, get, JoinedWorkers, put } from './coordinator-harness.js';
+import { buildRing } from '../../support/ring-builder.js';
+import { found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 
 it('rejects writes but serves reads right after a long pause, before and after the first tick', () => {
-  const workers = new JoinedWorkers();
-  workers.publish(ringOf(1, 4, 'a'));
+  const workers = new CoordinatorHarness();
+  workers.publish(buildRing(1, 4, 'a'));
   const { coordinator, replicas } = workers.a;
   const written: WriteOutcome[] = [];
   const write = () => coordinator.write(put(), (outcome) => written.push(outcome));
@@ -26,12 +26,16 @@ it('rejects writes but serves reads right after a long pause, before and after t
   workers.pass(500);
   write();
   expect(replicas.writes).toEqual([]);
-  const refusal = { type: 'notApplied', reason: 'unavailable' };
-  expect(written.filter(({ type }) => type === 'notApplied')).toMatchObject([refusal, refusal, refusal]);
-  const answers: unknown[] = [];
-  coordinator.read(get(), (outcome) => answers.push(outcome));
+  const rejection = { type: 'notApplied', reason: 'unavailable' };
+  expect(written.filter(({ type }) => type === 'notApplied')).toMatchObject([
+    rejection,
+    rejection,
+    rejection,
+  ]);
+  const responses: unknown[] = [];
+  coordinator.read(get(), (outcome) => responses.push(outcome));
   replicas.takeRead().done(found);
-  expect(answers).toEqual([found]);
+  expect(responses).toEqual([found]);
 
   workers.pass(500);
   write();

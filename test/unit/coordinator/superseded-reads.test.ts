@@ -4,15 +4,15 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { ReadOutcome } from '../../../core/protocol/model/operation.js';
-import { found, get, JoinedWorkers } from './coordinator-harness.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { found, get, CoordinatorHarness } from './coordinator-harness.js';
+import { buildRing } from '../../support/ring-builder.js';
 
 const overloaded: ReadOutcome = { type: 'notApplied', reason: 'overloaded', detail: '' };
-let workers: JoinedWorkers;
+let workers: CoordinatorHarness;
 let readBack: ReadOutcome[];
 
 /** Starts a read that is retried every second for `seconds`, and delivers every attempt to the primary. */
-function readAskedFor(seconds: number): void {
+function startReadWithDeadline(seconds: number): void {
   workers.a.coordinator.read(get(), (outcome) => readBack.push(outcome));
   for (let second = 0; second < seconds; second += 1) {
     workers.deliver();
@@ -22,14 +22,14 @@ function readAskedFor(seconds: number): void {
 }
 
 beforeEach(() => {
-  workers = new JoinedWorkers();
+  workers = new CoordinatorHarness();
   readBack = [];
-  workers.publish(ringOf(1, 4, 'b'));
+  workers.publish(buildRing(1, 4, 'b'));
 });
 
 describe('a read on a slow primary', () => {
   it('succeeds even if each attempt takes longer than the retry interval', () => {
-    readAskedFor(2);
+    startReadWithDeadline(2);
     workers.b.replicas.takeRead().done(found);
     workers.deliver();
     expect(readBack).toEqual([found]);
@@ -40,7 +40,7 @@ describe('a read on a slow primary', () => {
   });
 
   it('ignores the rejection of an earlier attempt', () => {
-    readAskedFor(1);
+    startReadWithDeadline(1);
     workers.b.replicas.takeRead().done(overloaded);
     workers.deliver();
     expect(readBack).toEqual([]);

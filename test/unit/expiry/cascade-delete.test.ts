@@ -16,26 +16,26 @@ const session = bytes('{s}');
 
 class Primary {
   readonly a: ScriptedWorker;
-  private keeper: ExpirySweeper;
+  private sweeper: ExpirySweeper;
   private skippedMs = 0;
 
   /** @param applyDelayMs - How long the table still shows a key after its deletion is committed. */
   constructor(applyDelayMs = 1) {
     this.a = new ScriptedWorker({}, { applyDelayMs });
     this.a.serve(2);
-    this.keeper = this.newKeeper();
+    this.sweeper = this.newSweeper();
   }
 
-  private newKeeper(): ExpirySweeper {
+  private newSweeper(): ExpirySweeper {
     const clock = { now: () => this.a.now + this.skippedMs, wall: () => 0 };
-    const keeper = new ExpirySweeper('a', clock, this.a.worker);
-    keeper.ringChanged();
-    return keeper;
+    const sweeper = new ExpirySweeper('a', clock, this.a.worker);
+    sweeper.ringChanged();
+    return sweeper;
   }
 
   /** Replaces the expiry sweeper with one that has no cached state, as after a failover. */
   forget(): void {
-    this.keeper = this.newKeeper();
+    this.sweeper = this.newSweeper();
   }
 
   /** Advances the clock of the expiry sweeper only, so that the primary keeps its lease. */
@@ -46,7 +46,7 @@ class Primary {
   /** Advances time by 50 ms and has a follower acknowledge all entries. */
   step(): void {
     this.a.pass(50);
-    this.keeper.tick();
+    this.sweeper.tick();
     this.a.settle();
     const round = Math.max(0, ...this.a.take('b', 'append').map((append) => append.round));
     this.a.from('b', this.a.ackMessage(2, this.a.replica.log.durable.lastSeq, round));
@@ -56,7 +56,7 @@ class Primary {
   /** Starts a write. Returns the list that will receive its outcome. */
   begin(operation: WriteOperation): WriteOutcome[] {
     const outcomes: WriteOutcome[] = [];
-    this.keeper.replicas.write(0, 2, operation, (outcome) => outcomes.push(outcome));
+    this.sweeper.replicas.write(0, 2, operation, (outcome) => outcomes.push(outcome));
     return outcomes;
   }
 
@@ -76,7 +76,7 @@ class Primary {
       { ...plain, type: 'tie', key, value: session } as const,
     ];
     const value = encodeTransaction({ conditions: [], operations, reads: [] });
-    this.keeper.replicas.write(0, 2, { ...put('{s}'), type: 'transaction', value }, () => undefined);
+    this.sweeper.replicas.write(0, 2, { ...put('{s}'), type: 'transaction', value }, () => undefined);
   }
 
   transact(operations: TransactionOperation[], conditions: Transaction['conditions'] = []): string {

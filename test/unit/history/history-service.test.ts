@@ -65,7 +65,7 @@ class Voters {
     } as unknown as LocalReplicas;
   }
 
-  ask(id: WorkerId, query: Partial<HistoryQuery>): HistoryResult | undefined {
+  request(id: WorkerId, query: Partial<HistoryQuery>): HistoryResult | undefined {
     let result: HistoryResult | undefined;
     const plain = { key: bytes('k'), version: null, throughSeq: 0, limit: 10, hasValues: true };
     this.histories.get(id)?.read({ ...plain, ...query }, (found) => (result = found));
@@ -88,20 +88,20 @@ const value = (result: HistoryResult | undefined) =>
 it('fetches a value from another voter when the primary has compacted it', () => {
   const voters = new Voters(log, { a: 2, b: 0, c: 2 });
   for (const id of ['a', 'b', 'c']) {
-    expect(value(voters.ask(id, version(1)))).toEqual(['one']);
-    expect(value(voters.ask(id, version(3)))).toEqual(['two']);
-    expect(value(voters.ask(id, version(2)))).toEqual([]);
+    expect(value(voters.request(id, version(1)))).toEqual(['one']);
+    expect(value(voters.request(id, version(3)))).toEqual(['two']);
+    expect(value(voters.request(id, version(2)))).toEqual([]);
   }
   voters.away.add('b');
-  expect(value(voters.ask('c', version(1)))).toBe('gone');
+  expect(value(voters.request('c', version(1)))).toBe('gone');
 });
 
 it('requires the primary to establish that a version was never written', () => {
   const voters = new Voters(log, { a: 0, b: 0, c: 0 });
-  expect(value(voters.ask('b', version(99)))).toEqual([]);
-  expect(value(voters.ask('b', version(3, 7)))).toEqual([]);
+  expect(value(voters.request('b', version(99)))).toEqual([]);
+  expect(value(voters.request('b', version(3, 7)))).toEqual([]);
   voters.away.add('a');
-  expect(value(voters.ask('b', version(99)))).toBe('notApplied');
+  expect(value(voters.request('b', version(99)))).toBe('notApplied');
 });
 
 it('pages back to the start of the log with bounded reads, regardless of entry size', () => {
@@ -110,25 +110,25 @@ it('pages back to the start of the log with bounded reads, regardless of entry s
     entryOf(at + 1, at % 100 === 0 ? 'k' : 'other', at > 1_000 && at < 1_020 ? large : String(at)),
   );
   const voters = new Voters(entries, { a: 500, b: 0, c: 0 });
-  const told: string[] = [];
+  const reported: string[] = [];
   for (let throughSeq = 0; ;) {
-    const page = voters.ask('b', { throughSeq, limit: 4 });
+    const page = voters.request('b', { throughSeq, limit: 4 });
     if (page?.type !== 'found') throw new Error(page?.type);
-    told.push(...(value(page) as string[]));
+    reported.push(...(value(page) as string[]));
     if (page.nextSeq === 0) break;
     throughSeq = page.nextSeq;
   }
-  expect(told).toEqual(Array.from({ length: 25 }, (_, at) => String(2_900 - at * 100)));
+  expect(reported).toEqual(Array.from({ length: 25 }, (_, at) => String(2_900 - at * 100)));
   expect(Math.max(...voters.reads.map(({ bytesMax }) => bytesMax))).toBeLessThanOrEqual(1024 * 1024);
 });
 
 it('reads the expiry record of a key from the partition of that key', () => {
   const partitionCount = 256;
-  const asked: number[] = [];
+  const requested: number[] = [];
   const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };
   const local = {
     ring: () => ({ partitionCount, partitions: Array.from({ length: partitionCount }, () => record) }),
-    readHistory: (partition: number) => asked.push(partition),
+    readHistory: (partition: number) => requested.push(partition),
   } as unknown as LocalReplicas;
   const options = { clock: { now: () => 0, wall: () => 0 }, isConnected: () => true };
   const rpc = new PeerRpc({ ...options, send: () => undefined });
@@ -142,5 +142,5 @@ it('reads the expiry record of a key from the partition of that key', () => {
     hasValues: false,
   };
   histories.read(query, () => undefined);
-  expect(asked).toEqual([partitionOf(key, partitionCount)]);
+  expect(requested).toEqual([partitionOf(key, partitionCount)]);
 });

@@ -10,7 +10,7 @@ import {
 import { parseKvorumCluster, parseQuantity } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import { workerSettings } from '../../../node/config.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
-import { clusterOf } from '../../support/cluster-builder.js';
+import { buildCluster } from '../../support/cluster-builder.js';
 
 interface Container {
   command: string[];
@@ -30,20 +30,20 @@ interface Template {
 }
 
 function templateOf(spec: object): Template {
-  const facts = {
+  const input = {
     replicas: 4,
     volumeSize: '10Gi',
     volumeClass: '',
     restore: null,
   };
-  const { body } = desiredStatefulSet(clusterOf(spec), facts);
+  const { body } = desiredStatefulSet(buildCluster(spec), input);
   return (body as { spec: { template: Template } }).spec.template;
 }
 
 describe('the generated objects of a cluster', () => {
   it('have the documented names, labels and owner references', () => {
-    const cluster = clusterOf({});
-    const facts = {
+    const cluster = buildCluster({});
+    const input = {
       replicas: 4,
       volumeSize: '10Gi',
       volumeClass: '',
@@ -52,7 +52,7 @@ describe('the generated objects of a cluster', () => {
     const objects = [
       ...desiredServices(cluster),
       desiredPodDisruptionBudget(cluster, 1),
-      desiredStatefulSet(cluster, facts),
+      desiredStatefulSet(cluster, input),
     ];
     expect(objects.map(({ resource, name }) => `${resource}/${name}`)).toEqual([
       'services/kv-worker',
@@ -81,8 +81,8 @@ describe('the generated objects of a cluster', () => {
   });
 
   it('are excluded from Velero backups, with their volumes', () => {
-    const facts = { replicas: 4, volumeSize: '10Gi', volumeClass: '' };
-    const { body } = desiredStatefulSet(clusterOf({}), { ...facts, restore: null });
+    const input = { replicas: 4, volumeSize: '10Gi', volumeClass: '' };
+    const { body } = desiredStatefulSet(buildCluster({}), { ...input, restore: null });
     const labels = { 'velero.io/exclude-from-backup': 'true' };
     expect(body).toMatchObject({ metadata: { labels }, spec: { template: { metadata: { labels } } } });
     const [claim] = (body as { spec: { volumeClaimTemplates: { metadata: object }[] } }).spec
@@ -143,8 +143,8 @@ describe('the generated objects of a cluster', () => {
     const rebalance = { maxConcurrentTransfers: 5 };
     const allowedOrigins = ['https://app.example', 'http://[::1]:5173'];
     const heartbeat = { intervalMs: 300, timeoutMs: 1_200 };
-    const doors = { allowedHosts: ['kv.example'], allowedOrigins };
-    const spec = { heartbeat, rebalance, readMode: 'quorum', ...doors };
+    const origins = { allowedHosts: ['kv.example'], allowedOrigins };
+    const spec = { heartbeat, rebalance, readMode: 'quorum', ...origins };
     const env = templateOf(spec).spec.containers[0]?.env ?? [];
     const environment = Object.fromEntries(env.map(({ name, value }) => [name, value ?? 'kv-worker-0']));
     const program = { name: 'worker', description: '' };
@@ -218,7 +218,7 @@ describe('the KvorumCluster spec', () => {
     [{ heartbeat: { intervalMs: 2_000 } }, /heartbeatTimeoutMs/],
     [{ replacementDelaySeconds: 1 }, /^replacementDelaySeconds: /],
   ])('reports a validation error for %j', (spec, problem) => {
-    expect(clusterOf(spec).problems.join('\n')).toMatch(problem);
+    expect(buildCluster(spec).problems.join('\n')).toMatch(problem);
   });
 
   it('requires an image, either in the spec or as a default', () => {

@@ -26,19 +26,19 @@ import {
   buildRestoreStatus,
 } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
-import { exampleOf } from '../../support/custom-resource-examples.js';
+import { exampleResource } from '../../support/custom-resource-examples.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { observed, wallMs } from './observed-state-builder.js';
+import { buildObservedState, wallMs } from './observed-state-builder.js';
 
 jest.setTimeout(120_000);
 
 /** The API server validates metadata regardless of the CRD. */
 const metadata = { name: 'kv', namespace: 'default', uid: 'uid-kv', generation: 1 };
 const objectOf = (text: string): ApiObject => ({ ...(JSON.parse(text) as object), metadata });
-const base = observed({ workers: [{}, {}, {}] });
+const base = buildObservedState({ workers: [{}, {}, {}] });
 
 it('plans for any KvorumCluster without weakening its auth and TLS modes', async () => {
-  const example = exampleOf('kvorumclusters');
+  const example = exampleResource('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
   const previous = updateSpecRecord(emptySpecRecord, objectOf(JSON.stringify(example)), 1);
   const failures = await failedMutations(example, (text) => {
@@ -82,7 +82,7 @@ it.each([
   ],
 ] as const)('computes a status for any of the %s', async (resource, statusFor) => {
   const check = (text: string) => JSON.stringify(statusFor(objectOf(text)));
-  expect(await failedMutations(exampleOf(resource), check)).toEqual([]);
+  expect(await failedMutations(exampleResource(resource), check)).toEqual([]);
 });
 
 it('reads any spec record without weakening its auth mode', async () => {
@@ -104,7 +104,7 @@ it('reads any spec record without weakening its auth mode', async () => {
 });
 
 it('accepts a ring or rejects it with a reason', async () => {
-  const ring = observed({ workers: [{}] }).controller?.ring;
+  const ring = buildObservedState({ workers: [{}] }).controller?.ring;
   const document = ring && toPersistedRing(ring);
   expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(document) } }).record).toEqual(ring);
   const failures = await failedMutations(document, (text) => {

@@ -16,11 +16,11 @@ import {
   markedNotReadyReason,
   type ObservedState,
 } from '../../../operator/kubernetes/objects/observed-state.js';
-import { clusterOf } from '../../support/cluster-builder.js';
+import { buildCluster } from '../../support/cluster-builder.js';
 
 export const wallMs = Date.parse('2026-01-01T01:00:00Z');
 
-export interface WorkerSketch {
+export interface WorkerDescription {
   state?: WorkerStatus['state'];
   primaries?: number;
   /** Whether the ring assigns replicas to this worker. */
@@ -31,9 +31,9 @@ export interface WorkerSketch {
   ip?: string;
 }
 
-export interface Sketch {
+export interface StateDescription {
   spec?: object;
-  workers: WorkerSketch[];
+  workers: WorkerDescription[];
   /** Replica count of the StatefulSet, or null if there is no StatefulSet. */
   replicas?: number | null;
   mark?: string;
@@ -60,23 +60,23 @@ const noBackup: BackupSnapshot = {
   recoveryWindow: null,
 };
 
-export function observed(sketch: Sketch): ObservedState {
-  const { workers, underReplicated = 0, settling = 0, settled = true, noRing = false } = sketch;
-  const replicas = sketch.replicas === undefined ? workers.length : sketch.replicas;
+export function buildObservedState(overrides: StateDescription): ObservedState {
+  const { workers, underReplicated = 0, settling = 0, settled = true, noRing = false } = overrides;
+  const replicas = overrides.replicas === undefined ? workers.length : overrides.replicas;
   const total = 8;
   return {
-    cluster: clusterOf(sketch.spec ?? { workers: workers.length }),
+    cluster: buildCluster(overrides.spec ?? { workers: workers.length }),
     isSuspended: false,
     retainedFields: [],
-    statefulSet: replicas === null ? null : statefulSet(replicas, sketch.mark),
+    statefulSet: replicas === null ? null : statefulSet(replicas, overrides.mark),
     pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
-    claims: sketch.claims ?? [],
-    pvcServers: sketch.claimServers ?? [],
-    backup: sketch.backup ?? noBackup,
+    claims: overrides.claims ?? [],
+    pvcServers: overrides.claimServers ?? [],
+    backup: overrides.backup ?? noBackup,
     certificateProblem: '',
-    zones: sketch.zones === undefined ? null : new Map(Object.entries(sketch.zones)),
+    zones: overrides.zones === undefined ? null : new Map(Object.entries(overrides.zones)),
     controller: {
-      ring: noRing ? null : ringOfHolders(workers, sketch.copies),
+      ring: noRing ? null : ringOfHolders(workers, overrides.copies),
       isRingAbsent: noRing,
       settled,
       haltReason: '',
@@ -87,8 +87,8 @@ export function observed(sketch: Sketch): ObservedState {
         replicationFactor: 3,
         phase: 'ready',
         message: '',
-        restoreFailure: sketch.restoreFailure,
-        rejectedConfiguration: sketch.rejectedConfiguration,
+        restoreFailure: overrides.restoreFailure,
+        rejectedConfiguration: overrides.rejectedConfiguration,
         waitingFor: 'something',
         workers: workers.map((worker, ordinal) => statusOf(worker, ordinal)),
         partitions: noRing
@@ -97,7 +97,7 @@ export function observed(sketch: Sketch): ObservedState {
               ...emptyPartitionCounts,
               total,
               fullyReplicated: total - underReplicated,
-              lowReplicationFactor: sketch.copies === undefined ? 0 : total,
+              lowReplicationFactor: overrides.copies === undefined ? 0 : total,
               underReplicated,
               settling,
             },
@@ -124,7 +124,7 @@ function statefulSet(replicas: number, mark: string | undefined): StatefulSet {
   };
 }
 
-function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerSketch, ordinal: number): Pod[] {
+function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerDescription, ordinal: number): Pod[] {
   if (pod === 'none') return [];
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off' };
   return [
@@ -147,12 +147,12 @@ function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerSketch, ordi
   ];
 }
 
-function readiness(pod: WorkerSketch['pod']): Condition {
+function readiness(pod: WorkerDescription['pod']): Condition {
   if (pod === 'withdrawn') return { type: 'Ready', status: 'False', reason: markedNotReadyReason };
   return { type: 'Ready', status: pod === 'ready' ? 'True' : 'False' };
 }
 
-function statusOf({ state = 'ready', primaries = 1 }: WorkerSketch, ordinal: number): WorkerStatus {
+function statusOf({ state = 'ready', primaries = 1 }: WorkerDescription, ordinal: number): WorkerStatus {
   return {
     id: `kv-worker-${ordinal}`,
     url: '',
@@ -170,7 +170,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerSketch, ordinal: num
 }
 
 /** Builds a ring with one partition for each worker that has replicas. */
-function ringOfHolders(workers: readonly WorkerSketch[], replicationFactor = 3): RingRecord {
+function ringOfHolders(workers: readonly WorkerDescription[], replicationFactor = 3): RingRecord {
   const ids = workers.flatMap(({ holds = true }, ordinal) => (holds ? [`kv-worker-${ordinal}`] : []));
   return {
     formatVersion: 2,

@@ -3,15 +3,15 @@ import { kubernetesSettings, validateLeaseTiming } from '../../../operator/kuber
 
 it('rejects a Lease duration that would expire before it can be renewed', () => {
   const { leaderElectLeaseDurationMs, leaderElectRetryPeriodMs } = kubernetesSettings;
-  const usual = {
+  const defaults = {
     leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.defaultValue,
     leaderElectRetryPeriodMs: leaderElectRetryPeriodMs.defaultValue,
   };
-  expect(validateLeaseTiming(usual)).toEqual([]);
+  expect(validateLeaseTiming(defaults)).toEqual([]);
   expect(
-    validateLeaseTiming({ ...usual, leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.parse('1s') }),
+    validateLeaseTiming({ ...defaults, leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.parse('1s') }),
   ).toHaveLength(1);
   expect(
-    validateLeaseTiming({ ...usual, leaderElectRetryPeriodMs: leaderElectRetryPeriodMs.parse('10s') }),
+    validateLeaseTiming({ ...defaults, leaderElectRetryPeriodMs: leaderElectRetryPeriodMs.parse('10s') }),
   ).toHaveLength(1);
 });

@@ -2,14 +2,14 @@
 import { describe, expect, it } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { planBackupPvcServers } from '../../../operator/kubernetes/plans/plan-backup-pvcs.js';
-import { observed, type Sketch } from './observed-state-builder.js';
+import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
 const workers = [{}, {}, {}, {}];
 const claimed = (name: string) => ({ target: { persistentVolumeClaim: { claimName: name } } });
 
 /** Returns the PVC name and replica count of each planned server StatefulSet, by StatefulSet name. */
-function served(sketch: Partial<Sketch>, change: object = {}): Record<string, string> {
-  const objects = planBackupPvcServers({ ...observed({ workers, ...sketch }), ...change });
+function served(overrides: Partial<StateDescription>, change: object = {}): Record<string, string> {
+  const objects = planBackupPvcServers({ ...buildObservedState({ workers, ...overrides }), ...change });
   const found: Record<string, string> = {};
   for (const { body, name } of objects.filter(({ resource }) => resource === 'statefulsets')) {
     const { spec } = body as StatefulSet;
@@ -33,12 +33,12 @@ describe('a backup PVC', () => {
   });
 
   it('that is a restore source is served until the cluster has a ring', () => {
-    const sketch = { spec: { restore: claimed('old') }, noRing: true };
-    expect(served(sketch)).toEqual({ 'kv-restored': 'old 1' });
+    const overrides = { spec: { restore: claimed('old') }, noRing: true };
+    expect(served(overrides)).toEqual({ 'kv-restored': 'old 1' });
     const claimServers = [serverOf('kv-restored', 'old')];
-    expect(served({ spec: sketch.spec, claimServers })).toEqual({ 'kv-restored': 'old 0' });
+    expect(served({ spec: overrides.spec, claimServers })).toEqual({ 'kv-restored': 'old 0' });
     // A newly started operator does not know yet whether a ring exists.
-    expect(served({ ...sketch, claimServers }, { controller: null })).toEqual({});
+    expect(served({ ...overrides, claimServers }, { controller: null })).toEqual({});
   });
 
   it('has a single pod if it is both the restore source and the backup target', () => {
@@ -47,7 +47,9 @@ describe('a backup PVC', () => {
   });
 
   it('is exposed by a Service of the same name that selects only its pod', () => {
-    const [service, set] = planBackupPvcServers(observed({ workers, spec: { backup: claimed('nightly') } }));
+    const [service, set] = planBackupPvcServers(
+      buildObservedState({ workers, spec: { backup: claimed('nightly') } }),
+    );
     expect(service).toMatchObject({ resource: 'services', name: 'kv-backups' });
     const { selector } = (service?.body as { spec: { selector: object } }).spec;
     expect(set?.body).toMatchObject({ spec: { template: { metadata: { labels: selector } } } });

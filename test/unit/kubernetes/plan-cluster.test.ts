@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { oversizedVolumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, type Sketch } from './observed-state-builder.js';
+import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
 function claim(ordinal: number, fields: { size?: string; node?: string; phase?: string } = {}): VolumeClaim {
   const { size = '10Gi', node, phase = 'Bound' } = fields;
@@ -21,8 +21,8 @@ function claim(ordinal: number, fields: { size?: string; node?: string; phase?: 
   };
 }
 
-const replicasOf = (sketch: Sketch) => {
-  const spec: object = planCluster(observed(sketch)).statefulSet?.body.spec ?? {};
+const replicasOf = (overrides: StateDescription) => {
+  const spec: object = planCluster(buildObservedState(overrides)).statefulSet?.body.spec ?? {};
   return 'replicas' in spec ? spec.replicas : undefined;
 };
 
@@ -42,12 +42,12 @@ describe('scaling', () => {
   });
 
   it('keeps workers that have replicas and marks them for removal', () => {
-    const sketch = { spec: { workers: 3 }, workers: [{}, {}, {}, { holds: false }, {}, { holds: false }] };
-    expect(replicasOf(sketch)).toBe(5);
-    const { scale, expected } = planCluster(observed(sketch));
+    const overrides = { spec: { workers: 3 }, workers: [{}, {}, {}, { holds: false }, {}, { holds: false }] };
+    expect(replicasOf(overrides)).toBe(5);
+    const { scale, expected } = planCluster(buildObservedState(overrides));
     expect(scale.shrinks).toBe(true);
     // The last worker has no replicas, but must not be assigned any while it still exists.
-    expect(expected.map(({ desiredState: wish }) => wish)).toEqual([
+    expect(expected.map(({ desiredState: desiredState }) => desiredState)).toEqual([
       'stay',
       'stay',
       'stay',
@@ -58,9 +58,16 @@ describe('scaling', () => {
   });
 
   it('keeps terminating workers as ring members, because they may still relay messages', () => {
-    const workers: Sketch['workers'] = [{}, {}, {}, { holds: false, pod: 'terminating' }];
-    const { expected, scale, view } = planCluster(observed({ spec: { workers: 3 }, workers, replicas: 3 }));
-    expect(expected.map(({ desiredState: wish }) => wish)).toEqual(['stay', 'stay', 'stay', 'remove']);
+    const workers: StateDescription['workers'] = [{}, {}, {}, { holds: false, pod: 'terminating' }];
+    const { expected, scale, view } = planCluster(
+      buildObservedState({ spec: { workers: 3 }, workers, replicas: 3 }),
+    );
+    expect(expected.map(({ desiredState: desiredState }) => desiredState)).toEqual([
+      'stay',
+      'stay',
+      'stay',
+      'remove',
+    ]);
     expect(scale.leaving).toEqual([]);
     expect(view.workers).toHaveLength(3);
   });
@@ -70,13 +77,13 @@ describe('scaling', () => {
   });
 
   it('never scales below the replication factor', () => {
-    const plan = (spec: object) => planCluster(observed({ spec, workers: [{}, {}, {}] }));
+    const plan = (spec: object) => planCluster(buildObservedState({ spec, workers: [{}, {}, {}] }));
     expect(plan({ workers: 2 }).scale).toMatchObject({ wanted: 3, replicas: 3, leaving: [] });
     expect(plan({ workers: 2, replicationFactor: 3 }).statefulSet).toBeNull();
   });
 
   it('leaves the volume claim template unchanged', () => {
-    const observation = observed({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}] });
+    const observation = buildObservedState({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}] });
     const template = { spec: { resources: { requests: { storage: '10Gi' } }, storageClassName: 'fast' } };
     const spec = { ...observation.statefulSet?.spec, volumeClaimTemplates: [template] };
     const { statefulSet } = planCluster({
@@ -90,7 +97,7 @@ describe('scaling', () => {
 describe('workers', () => {
   it('use the pod IP, else the last known address, else the DNS name', () => {
     const { expected } = planCluster(
-      observed({
+      buildObservedState({
         workers: [{ pod: 'none' }, { ip: '10.0.0.2' }, { pod: 'none' }, { pod: 'unready', ip: '10.0.0.4' }],
       }),
     );
@@ -107,7 +114,7 @@ describe('workers', () => {
   it('use node zones if there are enough of them, and otherwise one zone per node', () => {
     const workers = [{ node: 'n1' }, { node: 'n2' }, { node: 'n3' }, { pod: 'none' as const }];
     const zones = (labels: Record<string, string>) =>
-      planCluster(observed({ workers, zones: labels })).expected.map(({ zone }) => zone);
+      planCluster(buildObservedState({ workers, zones: labels })).expected.map(({ zone }) => zone);
     expect(zones({ n1: 'a', n2: 'b', n3: 'c' })).toEqual(['a', 'b', 'c', '']);
     expect(zones({ n1: 'a', n2: 'b', n3: 'b' })).toEqual(['n1', 'n2', 'n3', '']);
     expect(zones({})).toEqual(['n1', 'n2', 'n3', '']);
@@ -118,21 +125,21 @@ describe('volumes', () => {
   it('are expanded to the requested size once they are bound', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' }), claim(2, { phase: 'Pending' })];
     const { expansions: growth } = planCluster(
-      observed({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}], claims }),
+      buildObservedState({ spec: { storage: { size: '20Gi' } }, workers: [{}, {}, {}], claims }),
     );
     expect(growth).toEqual([{ claim: 'data-kv-worker-0', from: '10Gi', to: '20Gi' }]);
   });
 
   it('are never shrunk, and are reported when they exceed the requested size', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' })];
-    const told = (size: string) =>
-      oversizedVolumeWarnings(observed({ spec: { storage: { size } }, workers: [{}, {}], claims }));
-    expect(told('10Gi')).toEqual(['PVC data-kv-worker-1 cannot shrink from 20Gi to 10Gi']);
-    expect(told('20Gi')).toEqual([]);
-    expect(planCluster(observed({ workers: [{}, {}], claims })).expansions).toEqual([]);
+    const reported = (size: string) =>
+      oversizedVolumeWarnings(buildObservedState({ spec: { storage: { size } }, workers: [{}, {}], claims }));
+    expect(reported('10Gi')).toEqual(['PVC data-kv-worker-1 cannot shrink from 20Gi to 10Gi']);
+    expect(reported('20Gi')).toEqual([]);
+    expect(planCluster(buildObservedState({ workers: [{}, {}], claims })).expansions).toEqual([]);
   });
 
-  it.each<{ name: string; change: Partial<Sketch>; given: boolean }>([
+  it.each<{ name: string; change: Partial<StateDescription>; given: boolean }>([
     { name: 'its node is gone', change: {}, given: true },
     { name: 'its node exists', change: { zones: { gone: '', n2: '' } }, given: false },
     { name: 'the list of nodes is unknown', change: { zones: undefined }, given: false },
@@ -147,25 +154,27 @@ describe('volumes', () => {
     { name: 'the cluster is paused', change: { spec: { paused: true } }, given: false },
   ])('are deleted only if their node is certainly gone: $name', ({ change, given }) => {
     const claims = [claim(0, { node: 'gone' }), claim(1, { node: 'n2' })];
-    const workers: Sketch['workers'] = [
+    const workers: StateDescription['workers'] = [
       { pod: 'unready', state: 'unreachable' },
       { node: 'n2' },
       { node: 'n2' },
     ];
-    const { lostVolumes } = planCluster(observed({ workers, claims, zones: { n2: '' }, ...change }));
+    const { lostVolumes } = planCluster(
+      buildObservedState({ workers, claims, zones: { n2: '' }, ...change }),
+    );
     expect(lostVolumes.map((lost) => lost.claim)).toEqual(given ? ['data-kv-worker-0'] : []);
   });
 });
 
 describe('the disruption budget', () => {
-  const allowed = (sketch: Sketch) =>
-    planCluster(observed(sketch)).supportingObjects.flatMap(({ resource, body }) => {
+  const allowed = (overrides: StateDescription) =>
+    planCluster(buildObservedState(overrides)).supportingObjects.flatMap(({ resource, body }) => {
       const spec: object = body.spec ?? {};
       return resource === 'poddisruptionbudgets' && 'maxUnavailable' in spec ? [spec.maxUnavailable] : [];
     });
   const workers = [{}, {}, {}];
 
-  it.each<{ name: string; sketch: Sketch; budget: number[] }>([
+  it.each<{ name: string; sketch: StateDescription; budget: number[] }>([
     { name: 'allows one eviction in a healthy cluster', sketch: { workers }, budget: [1] },
     {
       name: 'allows no eviction while a partition is under-replicated',

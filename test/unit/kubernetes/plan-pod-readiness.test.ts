@@ -4,14 +4,15 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, type Sketch } from './observed-state-builder.js';
+import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
-const withdrawn = (sketch: Sketch) => planCluster(observed(sketch)).notReadyMarks.map(({ pod }) => pod);
+const withdrawn = (overrides: StateDescription) =>
+  planCluster(buildObservedState(overrides)).notReadyMarks.map(({ pod }) => pod);
 
 describe('marking pods not ready', () => {
   it('sets Ready to False for a dead worker and leaves other conditions unchanged', () => {
     const { notReadyMarks: withdrawals } = planCluster(
-      observed({ workers: [{}, { state: 'unreachable' }, {}, {}] }),
+      buildObservedState({ workers: [{}, { state: 'unreachable' }, {}, {}] }),
     );
     expect(withdrawals).toEqual([
       {
@@ -61,8 +62,9 @@ describe('marking pods not ready', () => {
 
   it('does not make an outdated pod eligible for immediate deletion', () => {
     const steps = (pod: 'withdrawn' | 'unready') =>
-      planCluster(observed({ workers: [{}, {}, {}, { state: 'unreachable', pod, outdated: true }] })).rollout
-        .steps;
+      planCluster(
+        buildObservedState({ workers: [{}, {}, {}, { state: 'unreachable', pod, outdated: true }] }),
+      ).rollout.steps;
     expect(steps('unready').map(({ type }) => type)).toEqual(['deletePod']);
     expect(steps('withdrawn').map(({ type }) => type)).not.toContain('deletePod');
   });

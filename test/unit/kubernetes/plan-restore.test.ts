@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { planCluster, planRestore } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { clusterOf } from '../../support/cluster-builder.js';
-import { observed, type Sketch } from './observed-state-builder.js';
+import { buildCluster } from '../../support/cluster-builder.js';
+import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
 const s3 = { bucket: 'acme', prefix: 'kvorum' };
 const fromBucket = { source: { s3 }, credentials: { secretName: 'kv-backup' }, store: 'shop/kv' };
@@ -12,23 +12,23 @@ interface Template {
   spec: { volumes: object[]; containers: { volumeMounts: object[] }[] };
 }
 
-function templateOf(sketch: Sketch): Template {
-  const { statefulSet } = planCluster(observed(sketch));
+function templateOf(overrides: StateDescription): Template {
+  const { statefulSet } = planCluster(buildObservedState(overrides));
   return (statefulSet?.body as { spec: { template: Template } }).spec.template;
 }
 
 describe('the restore source of a KvorumCluster', () => {
   it('is passed to the workers in a format that they can parse', () => {
-    const { restore } = clusterOf({ restore: fromBucket }).spec;
+    const { restore } = buildCluster({ restore: fromBucket }).spec;
     const place = { s3: { ...s3, region: '', endpoint: '' } };
     expect(parseRestoreSpec(restore?.spec ?? '')).toEqual({ target: place, store: 'shop/kv', backup: '' });
-    const claim = clusterOf({ restore: fromClaim }).spec.restore;
-    const handedOut = { name: 'backups', folder: '/nightly', host: 'kv-restored', port: 7_410 };
-    expect(parseRestoreSpec(claim?.spec ?? '')?.target).toEqual({ claim: handedOut });
+    const claim = buildCluster({ restore: fromClaim }).spec.restore;
+    const returned = { name: 'backups', folder: '/nightly', host: 'kv-restored', port: 7_410 };
+    expect(parseRestoreSpec(claim?.spec ?? '')?.target).toEqual({ claim: returned });
   });
 
   it.each([undefined, {}, { source: {} }, { source: { s3: {} } }, 'text'])('is null for %j', (restore) => {
-    expect(clusterOf({ restore }).spec.restore).toBeNull();
+    expect(buildCluster({ restore }).spec.restore).toBeNull();
   });
 
   it('has its secrets mounted in the pods only until the cluster has a ring', () => {
@@ -44,7 +44,11 @@ describe('the restore source of a KvorumCluster', () => {
   });
 
   it('changes no pod while it is unknown whether a ring exists', () => {
-    const observation = observed({ spec: { restore: fromBucket }, workers: [{}, {}, {}, {}], noRing: true });
+    const observation = buildObservedState({
+      spec: { restore: fromBucket },
+      workers: [{}, {}, {}, {}],
+      noRing: true,
+    });
     expect(planRestore(observation)).not.toBeNull();
     expect(planRestore({ ...observation, controller: null })).toBeNull();
   });

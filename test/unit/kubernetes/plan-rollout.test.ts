@@ -1,161 +1,178 @@
 /** Table-driven tests of which worker a rolling update restarts next. */
 import { describe, expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, type Sketch } from './observed-state-builder.js';
+import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
 const old = { outdated: true };
-const rows: { name: string; sketch: Sketch; steps: string[]; awaited?: RegExp; stuck?: boolean }[] = [
-  { name: 'does nothing when all pods are up to date', sketch: { workers: [{}, {}, {}, {}] }, steps: [] },
-  {
-    name: 'starts with the worker that has the fewest primaries',
-    sketch: { workers: [{ ...old, primaries: 3 }, { ...old, primaries: 1 }, old, { ...old, primaries: 0 }] },
-    steps: ['mark kv-worker-3'],
-  },
-  {
-    name: 'waits while a partition is under-replicated',
-    sketch: { workers: [old, old, old, old], underReplicated: 1 },
-    steps: [],
-    awaited: /fully replicated/,
-  },
-  {
-    name: 'waits while another worker is dead',
-    sketch: { workers: [old, old, { state: 'unreachable' }, old] },
-    steps: [],
-    awaited: /kv-worker-2, which is unreachable/,
-  },
-  {
-    name: 'waits while another pod is not ready',
-    sketch: { workers: [old, old, { pod: 'unready' }, old] },
-    steps: [],
-    awaited: /kv-worker-2 to become ready/,
-  },
-  {
-    name: 'waits while a pod is missing',
-    sketch: { workers: [old, { pod: 'none' }, {}, old] },
-    steps: [],
-    awaited: /the pod kv-worker-1 to be created/,
-  },
-  {
-    name: 'waits while a worker is draining',
-    sketch: { spec: { workers: 4 }, workers: [old, old, old, old, { state: 'draining' }] },
-    steps: [],
-    awaited: /kv-worker-4 to be drained/,
-  },
-  {
-    name: 'waits until the controller has received heartbeats from all workers',
-    sketch: { workers: [old, old, old, old], settled: false },
-    steps: [],
-  },
-  {
-    name: 'does nothing while paused',
-    sketch: { spec: { paused: true }, workers: [old, old, old, old] },
-    steps: [],
-  },
-  {
-    name: 'waits for the marked worker to hand over its primaries',
-    sketch: {
-      workers: [{ ...old, primaries: 2, state: 'leaving' }, old, old, old],
-      mark: 'kv-worker-0/pod-0',
+const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?: RegExp; stuck?: boolean }[] =
+  [
+    { name: 'does nothing when all pods are up to date', sketch: { workers: [{}, {}, {}, {}] }, steps: [] },
+    {
+      name: 'starts with the worker that has the fewest primaries',
+      sketch: {
+        workers: [{ ...old, primaries: 3 }, { ...old, primaries: 1 }, old, { ...old, primaries: 0 }],
+      },
+      steps: ['mark kv-worker-3'],
     },
-    steps: [],
-    awaited: /kv-worker-0 to hand over 2 primaries/,
-  },
-  {
-    name: 'deletes the marked pod once it has no primaries',
-    sketch: {
-      workers: [{ ...old, primaries: 0, state: 'leaving' }, old, old, old],
-      mark: 'kv-worker-0/pod-0',
+    {
+      name: 'waits while a partition is under-replicated',
+      sketch: { workers: [old, old, old, old], underReplicated: 1 },
+      steps: [],
+      awaited: /fully replicated/,
     },
-    steps: ['delete kv-worker-0 pod-0 100'],
-  },
-  {
-    name: 'keeps the marked pod while another worker is unresponsive',
-    sketch: {
-      workers: [{ ...old, primaries: 0, state: 'leaving' }, { state: 'suspected' }, old, old],
-      mark: 'kv-worker-0/pod-0',
+    {
+      name: 'waits while another worker is dead',
+      sketch: { workers: [old, old, { state: 'unreachable' }, old] },
+      steps: [],
+      awaited: /kv-worker-2, which is unreachable/,
     },
-    steps: [],
-    awaited: /kv-worker-1, which is suspected/,
-  },
-  {
-    name: 'keeps the marked pod while a partition is under-replicated',
-    sketch: {
-      workers: [{ ...old, primaries: 0, state: 'leaving' }, {}, old, old],
-      mark: 'kv-worker-0/pod-0',
-      underReplicated: 2,
+    {
+      name: 'waits while another pod is not ready',
+      sketch: { workers: [old, old, { pod: 'unready' }, old] },
+      steps: [],
+      awaited: /kv-worker-2 to become ready/,
     },
-    steps: [],
-    awaited: /fully replicated/,
-  },
-  {
-    name: 'keeps the restart annotation until the new pod is in sync',
-    sketch: { workers: [{ state: 'ready' }, old, old, old], mark: 'kv-worker-0/before', underReplicated: 1 },
-    steps: [],
-  },
-  {
-    name: 'removes the restart annotation once the cluster is healthy',
-    sketch: { workers: [{}, old, old, old], mark: 'kv-worker-0/before' },
-    steps: ['unmark kv-worker-0'],
-  },
-  {
-    name: 'removes the restart annotation when the spec is reverted',
-    sketch: { workers: [{}, {}, {}, {}], mark: 'kv-worker-0/pod-0' },
-    steps: ['unmark kv-worker-0'],
-  },
-  {
-    name: 'removes the restart annotation of a worker that no longer exists',
-    sketch: { workers: [{}, {}, {}], mark: 'kv-worker-5/pod-5' },
-    steps: ['unmark kv-worker-5'],
-  },
-  {
-    name: 'stalls when a new pod is broken',
-    sketch: { workers: [{ pod: 'broken', state: 'unreachable' }, old, old, old], mark: 'kv-worker-0/before' },
-    steps: [],
-    awaited: /kv-worker-0 is failing after the update: CrashLoopBackOff: back-off/,
-    stuck: true,
-  },
-  {
-    name: 'immediately deletes an outdated pod that is broken',
-    sketch: {
-      workers: [{ ...old, pod: 'broken', state: 'unreachable' }, old, old, old],
-      mark: 'kv-worker-0/before',
+    {
+      name: 'waits while a pod is missing',
+      sketch: { workers: [old, { pod: 'none' }, {}, old] },
+      steps: [],
+      awaited: /the pod kv-worker-1 to be created/,
     },
-    steps: ['delete kv-worker-0 pod-0 100'],
-  },
-  {
-    name: 'immediately deletes all outdated pods that never started',
-    sketch: {
-      noRing: true,
-      workers: [1, 2, 3].map(() => ({
-        ...old,
-        pod: 'broken' as const,
-        state: 'starting' as const,
-        holds: false,
-      })),
+    {
+      name: 'waits while a worker is draining',
+      sketch: { spec: { workers: 4 }, workers: [old, old, old, old, { state: 'draining' }] },
+      steps: [],
+      awaited: /kv-worker-4 to be drained/,
     },
-    steps: ['delete kv-worker-0 pod-0 100', 'delete kv-worker-1 pod-1 101', 'delete kv-worker-2 pod-2 102'],
-  },
-  {
-    name: 'first restarts a pod that is not ready although its worker is alive',
-    sketch: { workers: [{ ...old, pod: 'unready', primaries: 4 }, old, old, old] },
-    steps: ['mark kv-worker-0'],
-  },
-];
+    {
+      name: 'waits until the controller has received heartbeats from all workers',
+      sketch: { workers: [old, old, old, old], settled: false },
+      steps: [],
+    },
+    {
+      name: 'does nothing while paused',
+      sketch: { spec: { paused: true }, workers: [old, old, old, old] },
+      steps: [],
+    },
+    {
+      name: 'waits for the marked worker to hand over its primaries',
+      sketch: {
+        workers: [{ ...old, primaries: 2, state: 'leaving' }, old, old, old],
+        mark: 'kv-worker-0/pod-0',
+      },
+      steps: [],
+      awaited: /kv-worker-0 to hand over 2 primaries/,
+    },
+    {
+      name: 'deletes the marked pod once it has no primaries',
+      sketch: {
+        workers: [{ ...old, primaries: 0, state: 'leaving' }, old, old, old],
+        mark: 'kv-worker-0/pod-0',
+      },
+      steps: ['delete kv-worker-0 pod-0 100'],
+    },
+    {
+      name: 'keeps the marked pod while another worker is unresponsive',
+      sketch: {
+        workers: [{ ...old, primaries: 0, state: 'leaving' }, { state: 'suspected' }, old, old],
+        mark: 'kv-worker-0/pod-0',
+      },
+      steps: [],
+      awaited: /kv-worker-1, which is suspected/,
+    },
+    {
+      name: 'keeps the marked pod while a partition is under-replicated',
+      sketch: {
+        workers: [{ ...old, primaries: 0, state: 'leaving' }, {}, old, old],
+        mark: 'kv-worker-0/pod-0',
+        underReplicated: 2,
+      },
+      steps: [],
+      awaited: /fully replicated/,
+    },
+    {
+      name: 'keeps the restart annotation until the new pod is in sync',
+      sketch: {
+        workers: [{ state: 'ready' }, old, old, old],
+        mark: 'kv-worker-0/before',
+        underReplicated: 1,
+      },
+      steps: [],
+    },
+    {
+      name: 'removes the restart annotation once the cluster is healthy',
+      sketch: { workers: [{}, old, old, old], mark: 'kv-worker-0/before' },
+      steps: ['unmark kv-worker-0'],
+    },
+    {
+      name: 'removes the restart annotation when the spec is reverted',
+      sketch: { workers: [{}, {}, {}, {}], mark: 'kv-worker-0/pod-0' },
+      steps: ['unmark kv-worker-0'],
+    },
+    {
+      name: 'removes the restart annotation of a worker that no longer exists',
+      sketch: { workers: [{}, {}, {}], mark: 'kv-worker-5/pod-5' },
+      steps: ['unmark kv-worker-5'],
+    },
+    {
+      name: 'stalls when a new pod is broken',
+      sketch: {
+        workers: [{ pod: 'broken', state: 'unreachable' }, old, old, old],
+        mark: 'kv-worker-0/before',
+      },
+      steps: [],
+      awaited: /kv-worker-0 is failing after the update: CrashLoopBackOff: back-off/,
+      stuck: true,
+    },
+    {
+      name: 'immediately deletes an outdated pod that is broken',
+      sketch: {
+        workers: [{ ...old, pod: 'broken', state: 'unreachable' }, old, old, old],
+        mark: 'kv-worker-0/before',
+      },
+      steps: ['delete kv-worker-0 pod-0 100'],
+    },
+    {
+      name: 'immediately deletes all outdated pods that never started',
+      sketch: {
+        noRing: true,
+        workers: [1, 2, 3].map(() => ({
+          ...old,
+          pod: 'broken' as const,
+          state: 'starting' as const,
+          holds: false,
+        })),
+      },
+      steps: ['delete kv-worker-0 pod-0 100', 'delete kv-worker-1 pod-1 101', 'delete kv-worker-2 pod-2 102'],
+    },
+    {
+      name: 'first restarts a pod that is not ready although its worker is alive',
+      sketch: { workers: [{ ...old, pod: 'unready', primaries: 4 }, old, old, old] },
+      steps: ['mark kv-worker-0'],
+    },
+  ];
 
 describe('rollout', () => {
   it.each(rows)('$name', ({ sketch, steps, awaited, stuck = false }) => {
-    const { rollout } = planCluster(observed(sketch));
-    const told = rollout.steps.map((step) => {
+    const { rollout } = planCluster(buildObservedState(sketch));
+    const reported = rollout.steps.map((step) => {
       if (step.type === 'deletePod') return `delete ${step.id} ${step.uid} ${step.resourceVersion}`;
       return step.type === 'mark' ? `mark ${step.id}` : `unmark ${step.mark.pod}`;
     });
-    expect(told).toEqual(steps);
+    expect(reported).toEqual(steps);
     if (awaited !== undefined) expect(rollout.waitingFor).toMatch(awaited);
     expect(rollout.stuck).toBe(stuck);
   });
 
   it('asks only the marked worker to hand over its primaries', () => {
-    const { expected } = planCluster(observed({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }));
-    expect(expected.map(({ desiredState: wish }) => wish)).toEqual(['stay', 'stay', 'restart', 'stay']);
+    const { expected } = planCluster(
+      buildObservedState({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }),
+    );
+    expect(expected.map(({ desiredState: desiredState }) => desiredState)).toEqual([
+      'stay',
+      'stay',
+      'restart',
+      'stay',
+    ]);
   });
 });

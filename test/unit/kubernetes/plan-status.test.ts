@@ -6,12 +6,16 @@ import { describe, expect, it } from '@jest/globals';
 import { parseRestoreFailure, formatPermanentFailure } from '../../../core/backup/restore-message.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus } from '../../../operator/kubernetes/plans/plan-status.js';
-import { observed, type Sketch, type WorkerSketch } from './observed-state-builder.js';
+import {
+  buildObservedState,
+  type StateDescription,
+  type WorkerDescription,
+} from './observed-state-builder.js';
 
 const ready = { state: 'ready' } as const;
 
-function told(sketch: Partial<Sketch>) {
-  const observation = observed({ workers: [ready, ready, ready, ready], ...sketch });
+function statusOf(overrides: Partial<StateDescription>) {
+  const observation = buildObservedState({ workers: [ready, ready, ready, ready], ...overrides });
   const { view, scale, rollout } = planCluster(observation);
   const status = planStatus({ observation, view, scale, rollout, rejections: [] });
   const condition = (type: string) => status?.conditions.find((known) => known.type === type)?.status;
@@ -25,7 +29,7 @@ function told(sketch: Partial<Sketch>) {
 
 describe('the status', () => {
   it('is not degraded by partitions that are settling after a planned change', () => {
-    expect(told({ underReplicated: 3, settling: 3 })).toMatchObject({
+    expect(statusOf({ underReplicated: 3, settling: 3 })).toMatchObject({
       phase: 'Running',
       replicated: '8/8',
       partitions: { total: 8, fullyReplicated: 8, underReplicated: 0 },
@@ -38,14 +42,14 @@ describe('the status', () => {
     ['certificate', 'the TLS certificate'],
     ['access_policy', 'the access policy'],
   ] as const)('is degraded while a worker rejects its %s', (kind, message) => {
-    expect(told({ rejectedConfiguration: [{ worker: 'kv-worker-1', kind }] })).toMatchObject({
+    expect(statusOf({ rejectedConfiguration: [{ worker: 'kv-worker-1', kind }] })).toMatchObject({
       bad: 'True',
       degraded: expect.stringMatching(`^kv-worker-1 rejects .*${message}`),
     });
   });
 
   it('reports an under-replicated partition that is not settling', () => {
-    expect(told({ underReplicated: 3, settling: 2 })).toMatchObject({
+    expect(statusOf({ underReplicated: 3, settling: 2 })).toMatchObject({
       phase: 'Repairing',
       replicated: '7/8',
       partitions: { total: 8, fullyReplicated: 7, underReplicated: 1 },
@@ -58,7 +62,7 @@ describe('the status', () => {
 describe('a restore', () => {
   it('is reported as failed and degraded after a permanent error', () => {
     const restoreFailure = parseRestoreFailure(formatPermanentFailure('p003 is missing.'));
-    expect(told({ noRing: true, restoreFailure })).toMatchObject({
+    expect(statusOf({ noRing: true, restoreFailure })).toMatchObject({
       phase: 'RestoreFailed',
       message: 'p003 is missing.',
       bad: 'True',
@@ -68,14 +72,14 @@ describe('a restore', () => {
 
   it('keeps waiting after a transient error', () => {
     const restoreFailure = parseRestoreFailure('connection refused');
-    expect(told({ noRing: true, restoreFailure })).toMatchObject({ phase: 'Creating', bad: 'False' });
+    expect(statusOf({ noRing: true, restoreFailure })).toMatchObject({ phase: 'Creating', bad: 'False' });
   });
 });
 
 describe('BackupHealthy', () => {
   it('is false without a target, even if the last backup succeeded', () => {
-    const backup = { ...observed({ workers: [] }).backup, state: 'good' as const };
-    const observation = observed({ workers: [ready, ready, ready, ready], backup });
+    const backup = { ...buildObservedState({ workers: [] }).backup, state: 'good' as const };
+    const observation = buildObservedState({ workers: [ready, ready, ready, ready], backup });
     const status = planStatus({ observation, ...planCluster(observation), rejections: [] });
     expect(status?.conditions.find(({ type }) => type === 'BackupHealthy')).toMatchObject({
       status: 'False',
@@ -85,7 +89,7 @@ describe('BackupHealthy', () => {
 
   it('is a separate condition that does not affect Degraded', () => {
     const late = { lastSuccessAtMs: 0, lastSuccessBytes: 0, recoveryWindow: null, message: 'It is late' };
-    const observation = observed({
+    const observation = buildObservedState({
       workers: [ready, ready, ready, ready],
       spec: { backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } } },
       backup: { state: 'late', ...late },
@@ -107,7 +111,7 @@ describe('a replication factor below three', () => {
     [1, 'each partition has only 1 replica'],
     [2, 'each partition has only 2 replicas'],
   ])('is reported when it is set to %i', (copies, expected) => {
-    const { message, degraded, ...status } = told({ copies });
+    const { message, degraded, ...status } = statusOf({ copies });
     expect(status).toMatchObject({ phase: 'Running', replicated: '8/8', full: 'True', bad: 'True' });
     expect(message).toBe(`All 8 partitions are available, but ${expected}`);
     expect(degraded).toMatch(/^The cluster matches its spec, but each partition has only/);
@@ -116,18 +120,18 @@ describe('a replication factor below three', () => {
 
 describe('a worker that is added back after a scale-down', () => {
   const gone = { state: 'unreachable', holds: false } as const;
-  const withLast = (last: WorkerSketch) => told({ workers: [ready, ready, ready, ready, last] });
+  const withLast = (last: WorkerDescription) => statusOf({ workers: [ready, ready, ready, ready, last] });
 
   it('is reported as scaling up while its new pod may still start', () => {
     expect(withLast({ ...gone, pod: 'unready' })).toMatchObject({ phase: 'ScalingUp', bad: 'False' });
   });
 
-  it.each<[string, WorkerSketch]>([
+  it.each<[string, WorkerDescription]>([
     ['its pod is broken', { ...gone, pod: 'broken' }],
     ['its pod is terminating', { ...gone, pod: 'terminating' }],
     ['it has no pod', { ...gone, pod: 'none' }],
     ['it has replicas in the ring', { state: 'unreachable', pod: 'unready' }],
-  ])('is reported as degraded when %s', (_why, last) => {
+  ])('is reported as degraded when %s', (_title, last) => {
     expect(withLast(last)).toMatchObject({ phase: 'Degraded', bad: 'True' });
   });
 });
@@ -136,7 +140,7 @@ describe('the rollout', () => {
   it('restarts no worker until all partitions are confirmed in sync', () => {
     const workers = [{ ...ready, outdated: true }, ready, ready, ready];
     const steps = (settling: number) =>
-      planCluster(observed({ workers, underReplicated: settling, settling })).rollout.steps;
+      planCluster(buildObservedState({ workers, underReplicated: settling, settling })).rollout.steps;
     expect(steps(1)).toEqual([]);
     expect(steps(0)).toHaveLength(1);
   });

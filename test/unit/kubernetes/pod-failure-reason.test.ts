@@ -1,7 +1,7 @@
 /** Checks that a pod counts as broken based on how long it has not been ready, not on its age. */
 import { expect, it } from '@jest/globals';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { observed, wallMs } from './observed-state-builder.js';
+import { buildObservedState, wallMs } from './observed-state-builder.js';
 
 const ago = (seconds: number) => new Date(wallMs - seconds * 1_000).toISOString();
 
@@ -28,7 +28,7 @@ it.each([
 ])(
   'an upgrade uses the time that a pod has not been ready when it $what',
   ({ created, unready, awaited }) => {
-    const observation = observed({
+    const observation = buildObservedState({
       workers: [{ pod: 'unready' }, { outdated: true }, {}, {}],
       mark: 'kv-worker-0/before',
     });

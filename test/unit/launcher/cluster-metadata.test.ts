@@ -10,7 +10,7 @@ import {
   type RequestedTopology,
 } from '../../../cli/local/cluster-metadata.js';
 
-function agreed(found: Partial<ClusterMetadata> | null, wanted: Partial<RequestedTopology>, hasData = true) {
+function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<RequestedTopology>, hasData = true) {
   const known: ClusterMetadata = {
     formatVersion: 1,
     clusterId: 'c',
@@ -18,18 +18,18 @@ function agreed(found: Partial<ClusterMetadata> | null, wanted: Partial<Requeste
     replicationFactor: 3,
     replicationFactorChosen: false,
   };
-  const facts: DataDirectoryState = {
+  const input: DataDirectoryState = {
     directory: 'here',
     found: found === null ? null : { ...known, ...found },
     hasData: found !== null && hasData,
     defaultPartitions: 256,
     newId: () => 'new',
   };
-  const agreement = resolveTopology(facts, {
+  const agreement = resolveTopology(input, {
     partitions: null,
     replicationFactor: null,
     workers: 4,
-    ...wanted,
+    ...desired,
   });
   return agreement.type === 'agreed' ? agreement.metadata : agreement.reason;
 }

@@ -13,40 +13,40 @@ import {
 } from '../../../cli/local/data-directory.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 
-const nothingSaid: RequestedCluster = { workers: null, partitions: null, replicationFactor: null };
-let folder = '';
+const unspecified: RequestedCluster = { workers: null, partitions: null, replicationFactor: null };
+let directory = '';
 
 beforeEach(() => {
-  folder = mkdtempSync(path.join(tmpdir(), 'kvorum-folder-'));
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-folder-'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
-function opened(wanted: Partial<RequestedCluster> = {}) {
-  const data = DataDirectory.open(folder, { ...nothingSaid, ...wanted }, { partitions: 256, workers: 4 });
+function opened(desired: Partial<RequestedCluster> = {}) {
+  const data = DataDirectory.open(directory, { ...unspecified, ...desired }, { partitions: 256, workers: 4 });
   data.close();
   return { workers: data.workers, ...data.metadata };
 }
 
 function makeWorkers(count: number): void {
-  for (let number = 1; number <= count; number += 1) mkdirSync(path.join(folder, `worker-${number}`));
+  for (let number = 1; number <= count; number += 1) mkdirSync(path.join(directory, `worker-${number}`));
 }
 
 describe('the data directory of a restore', () => {
   const makeRing = () => {
-    mkdirSync(path.join(folder, 'controller'));
-    writeFileSync(path.join(folder, 'controller', 'ring.json'), '{}');
+    mkdirSync(path.join(directory, 'controller'));
+    writeFileSync(path.join(directory, 'controller', 'ring.json'), '{}');
   };
 
   it('resumes only with the same backup, and rejects a restore once the cluster exists', () => {
-    recordRestoreSource(folder, 'one');
+    recordRestoreSource(directory, 'one');
     makeWorkers(4);
-    expect(() => checkRestore(folder, 'another')).toThrow('begun from another backup');
+    expect(() => checkRestore(directory, 'another')).toThrow('begun from another backup');
     makeRing();
-    expect(() => checkRestore(folder, 'one')).not.toThrow();
-    const data = DataDirectory.open(folder, nothingSaid, { partitions: 256, workers: 4 });
+    expect(() => checkRestore(directory, 'one')).not.toThrow();
+    const data = DataDirectory.open(directory, unspecified, { partitions: 256, workers: 4 });
     data.markRestored();
     data.close();
-    expect(() => checkRestore(folder, 'one')).toThrow('holds a store: choose a new folder');
+    expect(() => checkRestore(directory, 'one')).toThrow('holds a store: choose a new folder');
   });
 });
 
@@ -55,7 +55,7 @@ describe('a data directory', () => {
     expect(opened()).toMatchObject({ workers: 4, replicationFactor: 3 });
     makeWorkers(1);
     expect(opened()).toMatchObject({ workers: 4 });
-    for (const number of [2, 3, 4, 5, 6]) mkdirSync(path.join(folder, `worker-${number}`));
+    for (const number of [2, 3, 4, 5, 6]) mkdirSync(path.join(directory, `worker-${number}`));
     expect(opened()).toMatchObject({ workers: 6 });
     expect(opened({ workers: 5 })).toMatchObject({ workers: 5 });
   });
@@ -71,7 +71,7 @@ describe('a data directory', () => {
   });
 
   it('rewrites cluster.json only when its content changes', () => {
-    const written = () => statSync(path.join(folder, 'cluster.json')).ino;
+    const written = () => statSync(path.join(directory, 'cluster.json')).ino;
     opened();
     const first = written();
     opened();
@@ -85,10 +85,10 @@ describe('a data directory', () => {
     (left) => {
       const { clusterId } = opened({ partitions: 8 });
       makeWorkers(3);
-      mkdirSync(path.join(folder, 'controller'));
+      mkdirSync(path.join(directory, 'controller'));
       const ring = { formatVersion: 3, clusterId, partitionCount: 8, replicationFactor: 3 };
-      writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
-      const note = path.join(folder, 'cluster.json');
+      writeFileSync(path.join(directory, 'controller', 'ring.json'), JSON.stringify({ ring }));
+      const note = path.join(directory, 'cluster.json');
       if (left === null) rmSync(note);
       else writeFileSync(note, left);
       expect(opened()).toMatchObject({ clusterId, partitions: 8, replicationFactor: 3 });
@@ -97,15 +97,15 @@ describe('a data directory', () => {
   );
 
   it('is rejected if cluster.json is corrupt and there is no ring', () => {
-    writeFileSync(path.join(folder, 'cluster.json'), '');
+    writeFileSync(path.join(directory, 'cluster.json'), '');
     expect(() => opened()).toThrow('cluster.json is damaged: put it back, or choose another folder');
   });
 
   it('keeps a replication factor above the default if only the ring records it', () => {
     makeWorkers(5);
-    mkdirSync(path.join(folder, 'controller'));
+    mkdirSync(path.join(directory, 'controller'));
     const ring = { formatVersion: 3, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };
-    writeFileSync(path.join(folder, 'controller', 'ring.json'), JSON.stringify({ ring }));
+    writeFileSync(path.join(directory, 'controller', 'ring.json'), JSON.stringify({ ring }));
     expect(opened()).toMatchObject({ replicationFactor: 5, replicationFactorChosen: true });
   });
 
@@ -114,10 +114,10 @@ describe('a data directory', () => {
     ['controller/ring.json', { ring: { formatVersion: 1 } }],
     ['controller/ring.json', { ring: { formatVersion: 2 } }],
   ])('is rejected unchanged if %s predates data format 2: %j', (name, content) => {
-    mkdirSync(path.join(folder, 'controller'));
-    writeFileSync(path.join(folder, name), JSON.stringify(content));
-    const before = directoryDigests(folder);
+    mkdirSync(path.join(directory, 'controller'));
+    writeFileSync(path.join(directory, name), JSON.stringify(content));
+    const before = directoryDigests(directory);
     expect(() => opened()).toThrow(new RegExp(`${name} predates data format 2.*Run release 0.2.0`));
-    expect(directoryDigests(folder)).toEqual(before);
+    expect(directoryDigests(directory)).toEqual(before);
   });
 });

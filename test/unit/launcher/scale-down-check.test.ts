@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals';
 import { checkScaleDown } from '../../../cli/local/scale-down-check.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import { ringOf } from '../../support/ring-builder.js';
+import { buildRing } from '../../support/ring-builder.js';
 
 /** Builds a ring with one partition for each list of worker numbers. */
 function ringOn(...partitions: number[][]): RingRecord {
-  const ring = ringOf(1, 5, 'worker-1');
+  const ring = buildRing(1, 5, 'worker-1');
   const [first] = ring.partitions;
   if (first === undefined) throw new Error('a ring has partitions');
   const votersOf = (numbers: number[]) =>
@@ -25,8 +25,8 @@ describe('a start with fewer workers', () => {
   });
 
   it('lists the workers without which partitions would be unavailable', () => {
-    const said = checkScaleDown(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
-    expect(said).toContain('--workers 3 leaves out worker-4, worker-5, without which 1 of 3 partitions');
+    const message = checkScaleDown(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
+    expect(message).toContain('--workers 3 leaves out worker-4, worker-5, without which 1 of 3 partitions');
   });
 
   it('never omits one of two replicas, or the only replica', () => {

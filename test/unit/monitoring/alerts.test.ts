@@ -12,7 +12,7 @@ import { alertGroups } from '../../../tools/monitoring/alerts.js';
 import type { Alert, AlertGroup } from '../../../tools/monitoring/alert.js';
 import { buildRulesFile, formatRulesYaml, runbookDirectory } from '../../../tools/monitoring/rules-file.js';
 import { parsePrometheusDuration, scaleRuleDurations } from '../../../tools/monitoring/time-scaled-rules.js';
-import { place, type AlertCases, type Case } from './cases/alert-case.js';
+import { clusterLabels, type AlertCases, type Case } from './cases/alert-case.js';
 import { availabilityCases } from './cases/availability-cases.js';
 import { controlCases } from './cases/control-cases.js';
 import { durabilityCases } from './cases/durability-cases.js';
@@ -68,32 +68,32 @@ function casesOf(name: string): AlertCases {
 function expectedOf({ name, severity }: Alert): object {
   const { nowhere, labels, summary, description } = casesOf(name).fires;
   return {
-    exp_labels: { ...(nowhere === true ? {} : place), ...labels, severity },
+    exp_labels: { ...(nowhere === true ? {} : clusterLabels), ...labels, severity },
     exp_annotations: { summary, description, runbook_url: `${runbookDirectory}/${name}.md` },
   };
 }
 
 describe('alerts', () => {
-  let folder = '';
+  let directory = '';
   beforeAll(() => {
-    folder = mkdtempSync(path.join(tmpdir(), 'kvorum-alerts-'));
-    writeFileSync(path.join(folder, 'alerts.yaml'), formatRulesYaml(buildRulesFile(alertGroups)));
+    directory = mkdtempSync(path.join(tmpdir(), 'kvorum-alerts-'));
+    writeFileSync(path.join(directory, 'alerts.yaml'), formatRulesYaml(buildRulesFile(alertGroups)));
   });
   afterAll(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   /** Runs all tests of a group in one promtool process, because its startup dominates the run time. */
   function runTests(group: AlertGroup, tests: object[]): string {
-    writeFileSync(path.join(folder, 'group.yaml'), formatRulesYaml(buildRulesFile([group])));
-    const file = path.join(folder, 'test.yaml');
+    writeFileSync(path.join(directory, 'group.yaml'), formatRulesYaml(buildRulesFile([group])));
+    const file = path.join(directory, 'test.yaml');
     writeFileSync(file, stringify({ rule_files: ['group.yaml'], evaluation_interval: '1m', tests }));
     return promtool('test', 'rules', file);
   }
 
   itWith('prometheus')('are well formed', () => {
-    const said = promtool('check', 'rules', path.join(folder, 'alerts.yaml'));
-    expect(said).toContain(`SUCCESS: ${alerts.length} rules`);
+    const output = promtool('check', 'rules', path.join(directory, 'alerts.yaml'));
+    expect(output).toContain(`SUCCESS: ${alerts.length} rules`);
     expect(alerts.length).toBeGreaterThanOrEqual(15);
     expect(new Set(alerts.map(({ name }) => name)).size).toBe(alerts.length);
   });
@@ -127,8 +127,8 @@ describe('alerts', () => {
         return unitTest(alert.name, casesOf(alert.name).silent, [expectedOf(alert)]);
       });
       for (const tests of [loud, quiet]) {
-        const said = thrownBy(() => runTests(group, tests));
-        const named = group.alerts.filter(({ name }) => said.includes(`alertname: ${name}, time`));
+        const output = thrownBy(() => runTests(group, tests));
+        const named = group.alerts.filter(({ name }) => output.includes(`alertname: ${name}, time`));
         expect(named).toEqual(group.alerts);
       }
     },

@@ -15,13 +15,13 @@ import {
   generateAgeKeyPair,
 } from '../../../platform/age-encryption.js';
 import { itWith } from '../../support/conditional-tests.js';
-import { pair } from '../../support/age-key-pair.js';
+import { testKeyPair } from '../../support/age-key-pair.js';
 
-const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-age-'));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-age-'));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-const { recipient } = pair;
-const identities = [pair.identity];
+const { recipient } = testKeyPair;
+const identities = [testKeyPair.identity];
 const pieceBytes = 64 * 1024;
 
 /** Yields `file` in chunks of `bytes` bytes, like a disk or network stream. */
@@ -53,12 +53,12 @@ describe('an age file', () => {
 
   it('can be decrypted by every recipient and by no other key', async () => {
     const others = [await generateAgeKeyPair(), await generateAgeKeyPair()];
-    const everybody = [recipient, ...others.map((other) => other.recipient)];
-    const file = await encryptTo(everybody, Buffer.from('text'));
+    const all = [recipient, ...others.map((other) => other.recipient)];
+    const file = await encryptTo(all, Buffer.from('text'));
     for (const { identity } of others) expect((await read(file, [identity])).toString()).toBe('text');
-    const stranger = [(await generateAgeKeyPair()).identity];
-    await expect(read(file, stranger)).rejects.toMatchObject({ kind: 'locked' });
-    expect((await read(file, [...stranger, ...identities])).toString()).toBe('text');
+    const outsider = [(await generateAgeKeyPair()).identity];
+    await expect(read(file, outsider)).rejects.toMatchObject({ kind: 'locked' });
+    expect((await read(file, [...outsider, ...identities])).toString()).toBe('text');
   });
 
   it('is rejected if it is modified or truncated', async () => {
@@ -90,15 +90,15 @@ describe('an age file', () => {
   });
 
   itWith('age')('is interoperable with the age tool in both directions', async () => {
-    const keyFile = path.join(folder, 'key.txt');
-    writeFileSync(keyFile, `# a comment\n${pair.identity}\n`);
+    const keyFile = path.join(directory, 'key.txt');
+    writeFileSync(keyFile, `# a comment\n${testKeyPair.identity}\n`);
     const content = Buffer.alloc(3 * pieceBytes + 5, 'some text ');
     const opened = spawnSync('age', ['--decrypt', '-i', keyFile], {
       input: await encryptTo([recipient], content),
     });
     expect(opened.stdout.equals(content)).toBe(true);
-    const made = spawnSync('age', ['--encrypt', '-r', pair.recipient], { input: content });
-    expect((await read(made.stdout)).equals(content)).toBe(true);
+    const created = spawnSync('age', ['--encrypt', '-r', testKeyPair.recipient], { input: content });
+    expect((await read(created.stdout)).equals(content)).toBe(true);
   });
 });
 
@@ -114,17 +114,17 @@ describe('an age key', () => {
 
   it.each([
     '',
-    pair.identity,
-    pair.recipient.toUpperCase(),
-    pair.recipient.slice(0, -1),
-    `${pair.recipient.slice(0, -1)}${pair.recipient.endsWith('q') ? 'p' : 'q'}`,
+    testKeyPair.identity,
+    testKeyPair.recipient.toUpperCase(),
+    testKeyPair.recipient.slice(0, -1),
+    `${testKeyPair.recipient.slice(0, -1)}${testKeyPair.recipient.endsWith('q') ? 'p' : 'q'}`,
     'ssh-ed25519 AAAA',
   ])('is rejected as a recipient: %s', (text) => {
     expect(isRecipient(text)).toBe(false);
   });
 
   it('is not echoed in the error when it is invalid, because it may be a secret', () => {
-    const mistyped = pair.identity.replace(/.$/, (last) => (last === 'Q' ? 'P' : 'Q'));
+    const mistyped = testKeyPair.identity.replace(/.$/, (last) => (last === 'Q' ? 'P' : 'Q'));
     expect(() => parseAgeIdentities(mistyped)).toThrow(
       /^a line is not a valid private key \(expected AGE-SECRET-KEY-1…\)$/,
     );

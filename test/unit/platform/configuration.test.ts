@@ -182,8 +182,8 @@ describe('readConfiguration', () => {
   it('shows common settings for --help and all settings for --help-all', () => {
     const program = { name: 'kvorum', description: '', commonOptions: ['port'], version: '1.2.3' };
     const textOf = (option: string) => {
-      const answer = parseCommandLine(program, settings, [option]);
-      return answer.type === 'help' ? answer.text : '';
+      const response = parseCommandLine(program, settings, [option]);
+      return response.type === 'help' ? response.text : '';
     };
     expect(textOf('--help')).toContain('--port <N>');
     expect(textOf('--help')).not.toContain('--no-restart');

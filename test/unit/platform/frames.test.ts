@@ -76,13 +76,13 @@ describe('FrameParser', () => {
   });
 
   it('returns frames or throws WireError for random and mutated input', () => {
-    let refused = 0;
+    let rejected = 0;
     const attempt = (chunks: Uint8Array[]) => {
       try {
         for (const frame of parse(chunks)) decode(peerFrameCodec, frame);
       } catch (error) {
         expect(error).toBeInstanceOf(WireError);
-        refused += 1;
+        rejected += 1;
       }
     };
     fc.assert(
@@ -120,7 +120,7 @@ describe('FrameParser', () => {
       }),
       { numRuns: 2_000 },
     );
-    expect(refused).toBeGreaterThan(100);
+    expect(rejected).toBeGreaterThan(100);
   });
 
   it('rejects an oversized frame before its payload arrives', () => {

@@ -76,10 +76,10 @@ describe('Metrics', () => {
   it('exports per-partition series only if they are enabled', async () => {
     const declaration = perPartition(gauge('kvorum_partition_size', 'Size.'));
     const read = () => [[{ partition: '7' }, 3] as const];
-    for (const asked of [false, true]) {
-      const metrics = new Metrics({ perPartition: asked });
+    for (const requested of [false, true]) {
+      const metrics = new Metrics({ perPartition: requested });
       metrics.gauge(declaration, read);
-      expect((await metrics.text()).includes('kvorum_partition_size{partition="7"} 3')).toBe(asked);
+      expect((await metrics.text()).includes('kvorum_partition_size{partition="7"} 3')).toBe(requested);
     }
   });
 });

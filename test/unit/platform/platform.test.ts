@@ -24,8 +24,9 @@ describe('checksum', () => {
 });
 
 /** Waits for `count` event loop iterations. */
-async function looks(count: number): Promise<void> {
-  for (let look = 0; look < count; look += 1) await new Promise((resolve) => setImmediate(resolve));
+async function waitIterations(count: number): Promise<void> {
+  for (let iteration = 0; iteration < count; iteration += 1)
+    await new Promise((resolve) => setImmediate(resolve));
 }
 
 describe('EndOfTick', () => {
@@ -38,7 +39,7 @@ describe('EndOfTick', () => {
       endOfTick.defer(() => order.push('more work'));
     });
     expect(order).toEqual([]);
-    await looks(2);
+    await waitIterations(2);
     expect(order).toEqual(['work', 'more work', 'flush']);
   });
 
@@ -53,9 +54,9 @@ describe('EndOfTick', () => {
     });
     endOfTick.flush(() => order.push('flush'));
     endOfTick.defer(() => order.push('work'));
-    await looks(2);
+    await waitIterations(2);
     expect(order).toEqual(['work', 'flush', 'last', 'work of last', 'flush of last']);
-    await looks(3);
+    await waitIterations(3);
     expect(order.slice(5)).toEqual(['last of last']);
   });
 
@@ -67,27 +68,27 @@ describe('EndOfTick', () => {
       if (runs < 1_000) endOfTick.defer(again);
     };
     endOfTick.defer(again);
-    await looks(2);
+    await waitIterations(2);
     expect(runs).toBeLessThan(10);
     expect(runs).toBeGreaterThan(0);
-    while (runs < 1_000) await looks(1);
+    while (runs < 1_000) await waitIterations(1);
   });
 
   it('is postponed while sockets have more data, up to a limit', async () => {
     const endOfTick = new EndOfTick();
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));
-    await looks(1);
+    await waitIterations(1);
     socketReadCount.count += 1;
-    await looks(1);
+    await waitIterations(1);
     expect(ended).toEqual([]);
-    await looks(1);
+    await waitIterations(1);
     expect(ended).toEqual(['first']);
     endOfTick.flush(() => ended.push('second'));
     let count = 0;
     for (; ended.length < 2 && count < 100; count += 1) {
       socketReadCount.count += 1;
-      await looks(1);
+      await waitIterations(1);
     }
     expect(count).toBeGreaterThan(2);
     expect(count).toBeLessThan(10);
@@ -96,9 +97,9 @@ describe('EndOfTick', () => {
 
 describe('ThreadClock', () => {
   it('excludes the time that the thread spent waiting for a CPU', () => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-clock-'));
+    const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-clock-'));
     try {
-      const books = path.join(folder, 'schedstat');
+      const books = path.join(directory, 'schedstat');
       writeFileSync(books, '991264 2500000 17\n');
       const clock = new ThreadClock(books);
       expect(clock.waitedMs()).toBe(2.5);
@@ -107,7 +108,7 @@ describe('ThreadClock', () => {
       expect(clock.now()).toBeLessThan(performance.now() - 3_600_000);
       expect(clock.since(performance.now())).toBe(0);
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 
@@ -123,10 +124,10 @@ describe('ThreadClock', () => {
     const clockFile = new URL('../../../platform/time/thread-clock.js', import.meta.url).href;
     const thread = new Worker(
       `const { readFileSync } = require('node:fs');
-       const told = () => Number(readFileSync('/proc/thread-self/schedstat', 'utf8').split(' ')[1]) / 1e6;
+       const waited = () => Number(readFileSync('/proc/thread-self/schedstat', 'utf8').split(' ')[1]) / 1e6;
        import(${JSON.stringify(clockFile)}).then(({ ThreadClock }) => {
          const clock = new ThreadClock();
-         require('node:worker_threads').parentPort.postMessage([told(), clock.waitedMs(), told()]);
+         require('node:worker_threads').parentPort.postMessage([waited(), clock.waitedMs(), waited()]);
        });`,
       { eval: true },
     );

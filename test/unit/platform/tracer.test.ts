@@ -44,7 +44,9 @@ describe('without a trace endpoint', () => {
       await tracer.close();
       console.log(without, loaded());
     `;
-    const told = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
-    expect(told.trim()).toBe('false true');
+    const reported = execFileSync(process.execPath, ['--input-type=module', '-e', program], {
+      encoding: 'utf8',
+    });
+    expect(reported.trim()).toBe('false true');
   });
 });

@@ -6,7 +6,7 @@ import { ScriptedWorker } from './harness.js';
 
 const epoch = 2;
 const { tickIntervalMs } = defaultLimits;
-const patient = { applyDelayMs: 60_000 };
+const longApplyDelay = { applyDelayMs: 60_000 };
 
 /** Creates a primary with `writes` committed entries, none of which has been submitted to the table. */
 function committed(
@@ -46,26 +46,26 @@ describe('committed entries', () => {
   });
 
   it('are applied immediately when there are many of them', () => {
-    const few = committed(9, { ...patient, maxApplyLagEntries: 60 });
+    const few = committed(9, { ...longApplyDelay, maxApplyLagEntries: 60 });
     few.pass(1_000);
     expect(few.applied).toHaveLength(0);
-    const many = committed(10, { ...patient, maxApplyLagEntries: 30 });
+    const many = committed(10, { ...longApplyDelay, maxApplyLagEntries: 30 });
     many.pass(tickIntervalMs);
     expect(many.applied).toHaveLength(10);
   });
 
   it('are applied immediately when they are large, well before writes are rejected', () => {
-    const a = committed(20, { ...patient, maxApplyLagBytes: 4_000 });
+    const a = committed(20, { ...longApplyDelay, maxApplyLagBytes: 4_000 });
     a.pass(tickIntervalMs);
     expect(a.applied).toHaveLength(20);
     expect(a.write('another')).toEqual([]);
   });
 
   it('skip the apply delay while another large batch is pending', () => {
-    const a = committed(10, { ...patient, maxApplyLagEntries: 60 });
+    const a = committed(10, { ...longApplyDelay, maxApplyLagEntries: 60 });
     a.pass(tickIntervalMs);
     for (let number = 11; number <= 25; number += 1) a.write(String(number));
-    a.answerLog();
+    a.completeLogCommands();
     a.endTick();
     a.settle();
     a.from('b', a.ackMessage(epoch, 25));
@@ -89,7 +89,7 @@ describe('applying entries on a nearly full disk', () => {
 
   it('retries a transaction that runs out of space, halving its size each time', () => {
     const a = committed(1_000, { applyDelayMs: 2_000 });
-    a.tableRoom = 100;
+    a.tableCapacity = 100;
     for (let passed = 0; passed < 6_000; passed += tickIntervalMs) {
       a.pass(tickIntervalMs);
       a.settle();
@@ -144,9 +144,9 @@ describe('releasing applied entries from memory', () => {
     a.pass(tickIntervalMs);
     a.settle();
     expect(a.replica.log).toMatchObject({ appliedSeq: 30, lastSeq: 50 });
-    const [newest = null] = a.replica.leader?.unapplied.values() ?? [];
+    const [latest = null] = a.replica.leader?.unapplied.values() ?? [];
     const left: number[] = [];
-    for (let item: UnappliedEntry | null = newest; item !== null; item = item.previous) left.push(item.seq);
+    for (let item: UnappliedEntry | null = latest; item !== null; item = item.previous) left.push(item.seq);
     expect(left).toEqual(Array.from({ length: 20 }, (_, index) => 50 - index));
   });
 });

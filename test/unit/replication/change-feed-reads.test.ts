@@ -21,7 +21,7 @@ it.each([
   ['the latest entry', { epoch: 3, seq: 4 }, true],
   ['an entry overwritten in another epoch', { epoch: 2, seq: 3 }, false],
   ['a position beyond the end of the log', { epoch: 3, seq: 5 }, false],
-])('decides whether a watcher can resume from %s', (_where, position, can) => {
+])('decides whether a watcher can resume from %s', (_title, position, can) => {
   expect(isLogRetainedFrom(log, position)).toBe(can);
 });
 
@@ -38,7 +38,7 @@ it('returns only committed entries to historical reads, such as those of a backu
   const found = { syncedEpoch: 1, epochStarts: epochs, lastSeq: 3, baseSeq: 0, commitSeq: 1, appliedSeq: 0 };
   const replica = { log: new PartitionLog({ ...found, tail, logBytes: 0 }), deleting: false };
   const context = { answer: (run: () => void) => run() };
-  const told = () => {
+  const reported = () => {
     let seqs: number[] = [];
     const reads = new ChangeFeedReader(context as unknown as ReplicaContext, null as unknown as ReadHandler);
     reads.readPast(replica as unknown as Replica, { fromSeq: 1, throughSeq: 9, bytesMax: 1e6 }, (outcome) => {
@@ -46,7 +46,7 @@ it('returns only committed entries to historical reads, such as those of a backu
     });
     return seqs;
   };
-  expect(told()).toEqual([1]);
+  expect(reported()).toEqual([1]);
   disableRule('history-committed-only');
-  expect(told()).toEqual([1, 2, 3]);
+  expect(reported()).toEqual([1, 2, 3]);
 });

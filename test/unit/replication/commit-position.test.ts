@@ -47,7 +47,7 @@ describe('a commit position from a new epoch', () => {
     syncTo(a);
     a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
     expect(a.waiting()).toContain('sync');
-    a.answerLog('full');
+    a.completeLogCommands('full');
     expect(a.replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3, commitSeq: 1 });
     a.pass(200);
     a.settle();

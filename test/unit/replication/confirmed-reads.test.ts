@@ -15,16 +15,16 @@ function leased(reads: 'lease' | 'quorum'): ScriptedWorker {
 describe('a primary in the confirmed read mode', () => {
   it('responds to reads only after a follower acknowledges a later request', () => {
     const a = leased('quorum');
-    const answers = [a.ask('x'), a.ask('y'), a.ask('z')];
+    const responses = [a.startRead('x'), a.startRead('y'), a.startRead('z')];
     const before = a.ackMessage(2, 0, a.replica.leader?.round);
     a.endTick();
     const requests = a.take('b', 'append');
     a.from('b', { ...before, leaseMs });
-    expect(answers.flat()).toEqual([]);
+    expect(responses.flat()).toEqual([]);
     // A single request confirms all three reads.
     expect(requests).toHaveLength(1);
     a.from('b', a.ackMessage(2, 0, requests[0]?.round));
-    expect(answers.flat().map(({ type }) => type)).toEqual(['missing', 'missing', 'missing']);
+    expect(responses.flat().map(({ type }) => type)).toEqual(['missing', 'missing', 'missing']);
     expect(a.worker.stats).toMatchObject({ readsByLease: 0, readsByRound: 3 });
   });
 
@@ -41,7 +41,7 @@ describe('a primary in the confirmed read mode', () => {
 describe('a primary in the lease read mode', () => {
   it('responds to reads immediately under its read lease', () => {
     const a = leased('lease');
-    expect(a.ask('x')).toHaveLength(1);
+    expect(a.startRead('x')).toHaveLength(1);
     expect(a.worker.stats).toMatchObject({ readsByLease: 1, readsByRound: 0 });
   });
 });

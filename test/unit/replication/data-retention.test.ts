@@ -58,7 +58,7 @@ describe('a replica that is removed from the ring', () => {
   it.each([
     ['is kept if it was down when data loss was accepted, as its whole log may be committed', 1, []],
     ['is deleted despite unacknowledged entries if it was synced after the accepted loss', 0, [0]],
-  ])('%s', (_what, epoch, dropped) => {
+  ])('%s', (_title, epoch, dropped) => {
     const a = leftOut(1);
     a.compared('', [{ partition: 0, epoch }]);
     a.from('b', { type: 'shared', partition: 0, epoch: 2, lastSeq: 3, throughSeq: 2 });
@@ -72,15 +72,15 @@ describe('a replica that is removed from the ring', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
     a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });
-    const ask = (epoch: number, lastSeq: number, epochs: number[]) => {
+    const request = (epoch: number, lastSeq: number, epochs: number[]) => {
       const epochStarts = epochs.map((started) => ({ epoch: started, firstSeq: 1 }));
       a.from('d', { type: 'leftOut', partition: 0, epoch, epochStarts, lastSeq });
       return a.take('d', 'shared').map(({ throughSeq }) => throughSeq);
     };
-    expect(ask(2, 5, [1])).toEqual([3]);
-    expect(ask(2, 2, [1])).toEqual([2]);
-    expect(ask(2, 2, [])).toEqual([3]);
-    expect(ask(1, 5, [1])).toEqual([]);
+    expect(request(2, 5, [1])).toEqual([3]);
+    expect(request(2, 2, [1])).toEqual([2]);
+    expect(request(2, 2, [])).toEqual([3]);
+    expect(request(1, 5, [1])).toEqual([]);
   });
 
   it('is deleted immediately when delete-needs-command is disabled', () => {

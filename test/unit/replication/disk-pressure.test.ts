@@ -160,8 +160,8 @@ describe('deletes while new keys are rejected', () => {
     const a = holdingOld();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
     expect(deletionOf(a)).toEqual([]);
-    const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
-    for (const peer of ['b', 'c']) a.from(peer, { ...refusal, reason: 'busy', lastSeq: 1 });
+    const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
+    for (const peer of ['b', 'c']) a.from(peer, { ...rejection, reason: 'busy', lastSeq: 1 });
     expect(deletionOf(a)).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
     a.from('b', a.ackMessage(2, 2));
     expect(deletionOf(a)).toEqual([]);
@@ -169,9 +169,9 @@ describe('deletes while new keys are rejected', () => {
 
   it('are accepted when followers rejected only entries that they already have', () => {
     const a = holdingOld();
-    const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
+    const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
     for (const peer of ['b', 'c']) {
-      a.from(peer, { type: 'disk', full: true }, { ...refusal, reason: 'busy', lastSeq: 1 });
+      a.from(peer, { type: 'disk', full: true }, { ...rejection, reason: 'busy', lastSeq: 1 });
     }
     expect(deletionOf(a)).toEqual([]);
   });
@@ -259,8 +259,8 @@ describe('a disk-full message', () => {
 });
 
 describe('a primary with a follower that rejects entries', () => {
-  const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
-  const busy = (lastSeq: number) => ({ ...refusal, round: 0, reason: 'busy' as const, lastSeq });
+  const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
+  const busy = (lastSeq: number) => ({ ...rejection, round: 0, reason: 'busy' as const, lastSeq });
   const entriesTo = (a: ScriptedWorker, peer: string) =>
     a.take(peer, 'append').filter(({ entries }) => entries.length > 0);
 
@@ -276,7 +276,7 @@ describe('a primary with a follower that rejects entries', () => {
     a.from('b', busy(previousSeq), a.ackMessage(2, previousSeq, round));
     for (let again = 0; again < 2; again += 1) {
       write(a, 1);
-      const gap = { ...refusal, round, reason: 'gap' as const, lastSeq: previousSeq };
+      const gap = { ...rejection, round, reason: 'gap' as const, lastSeq: previousSeq };
       a.from('b', gap, a.ackMessage(2, previousSeq, round));
     }
     expect(a.take('b', 'append')).toEqual([]);

@@ -20,7 +20,7 @@ it.each([
   ['the receiver has more entries in the common epoch', log({ 1: 1 }, 7), 4],
   ['the logs are identical', leader, 8],
   ['the logs have no common epoch', log({ 2: 1 }, 4), null],
-])('finds the divergence point when %s', (_what, receiver, shared) => {
+])('finds the divergence point when %s', (_title, receiver, shared) => {
   expect(findLastCommonPosition(leader, receiver)).toBe(shared);
 });
 

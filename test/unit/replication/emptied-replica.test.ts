@@ -17,7 +17,7 @@ it('requests a snapshot transfer, because its table has rows that its log does n
 it.each([
   ['keeps its rows and does not vote when the leader has lost some of them', 4, 0],
   ['is rebuilt by a leader that has all of its rows', 3, 2],
-])('%s', (_what, leftSeq, syncedEpoch) => {
+])('%s', (_title, leftSeq, syncedEpoch) => {
   const a = new ScriptedWorker({ ...emptied, leftSeq });
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
   a.settle();

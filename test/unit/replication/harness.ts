@@ -31,7 +31,7 @@ import { memberAt, voters } from './sample-members.js';
 export { entry, put, voters };
 
 /** Default limits for tests: committed entries are applied on the next tick. */
-const usualLimits = { ...defaultLimits, applyDelayMs: 1 };
+const testLimits = { ...defaultLimits, applyDelayMs: 1 };
 
 const text = new TextEncoder();
 const textOf = new TextDecoder();
@@ -63,7 +63,7 @@ export class ScriptedWorker {
   /** Number of bytes queued for sending, by peer. */
   readonly queued: Record<WorkerId, number> = {};
   /** Maximum number of entries per table transaction. Larger transactions fail with `full`. */
-  tableRoom = Infinity;
+  tableCapacity = Infinity;
   /** Number of entries in each transaction submitted to the table. */
   readonly transactions: number[] = [];
   /** Number of key lookups in the table. */
@@ -72,16 +72,16 @@ export class ScriptedWorker {
   private readonly replies = new Map<string, IdempotencyRecord>();
   private tableSeq = 0;
   readonly stops: string[] = [];
-  readonly deletedAside: number[] = [];
+  readonly deletedQuarantined: number[] = [];
   readonly storeReports: WorkerReportOf<'store'>[] = [];
   readonly fenced: WorkerReportOf<'fenced'>[] = [];
   /** Access policy versions reported to controllers. */
-  readonly toldAccess: number[] = [];
+  readonly reportedPolicyVersions: number[] = [];
   readonly rejectedConfiguration: ConfigurationKind[] = [];
   readonly configurationReports: ConfigurationKind[][] = [];
   readonly marks: WorkerReportOf<'mark'>[] = [];
   readonly restores: WorkerReportOf<'restore'>[] = [];
-  restoresAsked = 0;
+  restoreRequests = 0;
   readonly heartbeats: { at: number; report: WorkerReportOf<'heartbeat'> }[] = [];
   readonly dropped: number[] = [];
   copiesOpened = 0;
@@ -102,7 +102,7 @@ export class ScriptedWorker {
       id: 'a',
       clusterId: 'test',
       runId: 'run',
-      limits: { ...usualLimits, ...limits },
+      limits: { ...testLimits, ...limits },
       checksum,
       recovered: {
         storeId: 'store-a',
@@ -128,7 +128,7 @@ export class ScriptedWorker {
           if (report.type === 'heartbeat') this.heartbeats.push({ at: this.now, report });
           if (report.type === 'store') this.storeReports.push(report);
           if (report.type === 'fenced') this.fenced.push(report);
-          if (report.type === 'access') this.toldAccess.push(report.version);
+          if (report.type === 'access') this.reportedPolicyVersions.push(report.version);
           if (report.type === 'configuration') this.configurationReports.push(report.rejected);
           if (report.type === 'mark') this.marks.push(report);
           if (report.type === 'restore') this.restores.push(report);
@@ -136,13 +136,13 @@ export class ScriptedWorker {
       },
       restorer: {
         advance: () => {
-          this.restoresAsked += 1;
+          this.restoreRequests += 1;
           return { failed: '', found: null, made: null };
         },
       },
       defer: (run) => this.deferred.push(run),
       observe: () => undefined,
-      deleteQuarantined: (number) => this.deletedAside.push(number),
+      deleteQuarantined: (number) => this.deletedQuarantined.push(number),
       stop: (reason, isRetained) => this.stops.push(isRetained ? `${reason} (kept)` : reason),
     });
     this.worker.start();
@@ -175,7 +175,7 @@ export class ScriptedWorker {
       apply: (batches, _dataFormat, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
         this.transactions.push(entries.length);
-        if (entries.length > this.tableRoom) {
+        if (entries.length > this.tableCapacity) {
           this.deferred.push(() => done('full'));
           return;
         }
@@ -239,7 +239,7 @@ export class ScriptedWorker {
   }
 
   /** Completes all pending log commands with `status`. */
-  answerLog(status: 'done' | 'full' | 'locked' = 'done'): void {
+  completeLogCommands(status: 'done' | 'full' | 'locked' = 'done'): void {
     for (const { commands, done } of this.log.splice(0)) done(commands.map(() => ({ status })));
   }
 
@@ -251,7 +251,7 @@ export class ScriptedWorker {
   /** Completes log commands and runs deferred callbacks for enough rounds to drain both. */
   settle(): void {
     for (let round = 0; round < 20; round += 1) {
-      this.answerLog();
+      this.completeLogCommands();
       this.endTick();
     }
   }
@@ -315,16 +315,16 @@ export class ScriptedWorker {
   }
 
   /** Starts a linearizable read and returns the array that receives its outcome. */
-  ask(key: string): ReadOutcome[] {
+  startRead(key: string): ReadOutcome[] {
     const outcomes: ReadOutcome[] = [];
     const operation = { key: text.encode(key), consistency: 'linearizable', minVersion: null } as const;
     this.worker.read(0, 0, { ...operation, headOnly: false }, (outcome) => outcomes.push(outcome));
     return outcomes;
   }
 
-  /** Like `ask`, but also has follower `b` confirm the read. */
+  /** Like `startRead`, but also has follower `b` confirm the read. */
   read(key: string): ReadOutcome[] {
-    const outcomes = this.ask(key);
+    const outcomes = this.startRead(key);
     this.endTick();
     const round = this.take('b', 'append').at(-1)?.round ?? 0;
     const { epoch = 0 } = this.replica.leader ?? {};

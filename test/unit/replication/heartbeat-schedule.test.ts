@@ -56,13 +56,13 @@ describe('heartbeats of an idle worker', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', formatBootId('run', '', []));
     a.pass(4 * heartbeatIntervalMs);
-    const told = () => a.storeReports.length;
-    const before = told();
+    const reported = () => a.storeReports.length;
+    const before = reported();
     a.pass(4 * heartbeatIntervalMs);
-    expect(told()).toBe(before);
+    expect(reported()).toBe(before);
     a.worker.controllerRequest('controller', { type: 'reportAll' });
     a.pass(heartbeatIntervalMs);
-    expect(told()).toBe(before + 1);
+    expect(reported()).toBe(before + 1);
   });
 
   it('are sent on the next tick when peer connectivity or the disk-full state changes', () => {
@@ -88,7 +88,7 @@ describe('heartbeats of an idle worker', () => {
 it.each([
   ['on each change', 'run.orders.cfg', [[], ['certificate'], []]],
   ['never to a controller that cannot decode the report', 'run', []],
-])('rejected configuration is reported %s', (_when, runId, reports) => {
+])('rejected configuration is reported %s', (_title, runId, reports) => {
   const a = new ScriptedWorker();
   a.worker.controllerConnected('controller', runId);
   a.rejectedConfiguration.push('certificate');

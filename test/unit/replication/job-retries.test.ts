@@ -200,7 +200,7 @@ describe('the dead-letter queue', () => {
 
   it.each(Object.entries(failures))(
     'receives a job in one entry after its last attempt: %s',
-    (_how, fail) => {
+    (_title, fail) => {
       const queue = new Queue();
       const job = queue.append('payload');
       queue.claim(1_000, { maxAttempts: 2 });

@@ -14,7 +14,7 @@ describe('a primary whose log file is locked by another process', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.publish({ epoch: 2 });
-    a.answerLog('locked');
+    a.completeLogCommands('locked');
     expect(refusalOf(a, 'meanwhile')).toBe('unavailable');
     expect(a.worker.isDiskFull()).toBe(true);
     a.pass(1_000);
@@ -31,7 +31,7 @@ describe('a primary whose log file is locked by another process', () => {
     a.diskMeasured(space);
     expect(a.worker.isDiskFull()).toBe(false);
     a.publish({ epoch: 2 });
-    a.answerLog('locked');
+    a.completeLogCommands('locked');
     a.pass(1_000);
     a.settle();
     expect(a.worker.isDiskFull()).toBe(false);
@@ -44,10 +44,10 @@ describe('a primary whose log file is locked by another process', () => {
     a.publish({ epoch: 2 });
     a.publish({ epoch: 2 });
     expect(a.waiting()).toEqual(['ring', 'ring']);
-    a.answerLog('locked');
+    a.completeLogCommands('locked');
     a.pass(1_000);
     expect(a.waiting()).toEqual(['lease']);
-    a.answerLog();
+    a.completeLogCommands();
     a.pass(50);
     expect(a.waiting()).toEqual(['ring']);
   });

@@ -9,8 +9,8 @@ const entryTime = 1;
 /** Writes a key and returns the log time of the resulting entry. */
 function timeOfWrite(worker: ScriptedWorker): number {
   worker.write('key');
-  const [newest] = worker.replica.log.tail.slice(-1);
-  return newest === undefined ? NaN : entryLogTime(newest);
+  const [latest] = worker.replica.log.tail.slice(-1);
+  return latest === undefined ? NaN : entryLogTime(latest);
 }
 
 describe('log time', () => {

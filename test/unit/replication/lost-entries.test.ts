@@ -29,15 +29,15 @@ describe('a follower that lost entries it acknowledged in the current epoch', ()
   it('is not suspected of data loss when it then requests subsequent entries', () => {
     const a = written(3);
     a.from('b', a.reportMessage(2, {}), a.ackMessage(2, 3));
-    const refusal = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
-    a.from('b', { ...refusal, round: 99, reason: 'gap', lastSeq: 3 });
+    const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
+    a.from('b', { ...rejection, round: 99, reason: 'gap', lastSeq: 3 });
     expect(a.replica.leader?.peers.get('b')?.state).toBe('inSync');
     expect(a.take('b', 'lostEntries')).toEqual([]);
   });
 });
 
 describe('a follower that rejects entries because it has fewer than it acknowledged', () => {
-  const refusal = {
+  const rejection = {
     type: 'refusal',
     partition: 0,
     epoch: 2,
@@ -49,7 +49,7 @@ describe('a follower that rejects entries because it has fewer than it acknowled
 
   it('is notified that its disk lost entries if it is a voter', () => {
     const a = written(3);
-    a.from('b', refusal);
+    a.from('b', rejection);
     expect(a.take('b', 'lostEntries')).toHaveLength(1);
   });
 
@@ -62,7 +62,7 @@ describe('a follower that rejects entries because it has fewer than it acknowled
     });
     a.settle();
     a.sent.length = 0;
-    a.from('b', refusal);
+    a.from('b', rejection);
     a.settle();
     expect(a.take('b', 'lostEntries')).toEqual([]);
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(2);
@@ -80,7 +80,7 @@ function reporting(): ScriptedWorker {
 }
 
 /** Returns the in-sync states that heartbeats reported for `b` since the last call. */
-function told(a: ScriptedWorker): boolean[] {
+function reported(a: ScriptedWorker): boolean[] {
   const replicas = a.heartbeats.splice(0).flatMap(({ report }) => report.replicas);
   return replicas.flatMap(({ followers }) =>
     followers.filter(({ id }) => id === 'b').map(({ caughtUp }) => caughtUp),
@@ -100,13 +100,13 @@ describe('heartbeats to the controller', () => {
     const a = reporting();
     leaveBehind(a);
     a.pass(2 * defaultLimits.heartbeatIntervalMs);
-    expect(told(a)).toEqual([false]);
+    expect(reported(a)).toEqual([false]);
     a.from('b', a.ackMessage(2, 100, 6));
     a.pass(2 * defaultLimits.heartbeatIntervalMs);
-    expect(told(a)).toEqual([]);
+    expect(reported(a)).toEqual([]);
     a.from('b', a.ackMessage(2, 4_990, 7));
     a.pass(2 * defaultLimits.heartbeatIntervalMs);
-    expect(told(a)).toEqual([true]);
+    expect(reported(a)).toEqual([true]);
   });
 
   it('report a follower as in sync again after a sub-tick disconnect was reported', () => {
@@ -117,7 +117,7 @@ describe('heartbeats to the controller', () => {
     a.worker.peerConnected(b);
     a.from('b', a.ackMessage(2, a.replica.log.durable.lastSeq));
     a.pass(2 * defaultLimits.heartbeatIntervalMs);
-    const seen = told(a);
+    const seen = reported(a);
     expect(seen[0]).toBe(false);
     expect(seen.at(-1)).toBe(true);
   });

@@ -8,12 +8,12 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ScriptedWorker } from './harness.js';
 
 const runId = 'run-9';
-const stranger = { id: 'x', storeId: 'store-x', bootCount: 1, runId };
+const nonMember = { id: 'x', storeId: 'store-x', bootCount: 1, runId };
 
 function settled(): { a: ScriptedWorker; ring: RingRecord } {
   const a = new ScriptedWorker();
   a.serve(2);
-  a.worker.peerConnected(stranger);
+  a.worker.peerConnected(nonMember);
   a.settle();
   a.sent.length = 0;
   const ring = a.worker.ring();
@@ -40,7 +40,7 @@ describe('a worker that is not a ring member', () => {
     ['a higher epoch', (a) => a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 })],
   ];
 
-  it.each(orders)('does not disturb the primary by reporting %s', (_what, wordOf) => {
+  it.each(orders)('does not disturb the primary by reporting %s', (_title, wordOf) => {
     const { a, ring } = settled();
     a.from('x', wordOf(a, ring), wordOf(a, ring));
     a.settle();
@@ -63,7 +63,7 @@ describe('a worker that is not a ring member', () => {
     a.from('x', { type: 'ringVersion', version: 0 });
     expect(a.take('x', 'ring')).toHaveLength(1);
     const fresh = new ScriptedWorker();
-    fresh.worker.peerConnected(stranger);
+    fresh.worker.peerConnected(nonMember);
     fresh.from('x', changed(ring));
     expect(fresh.worker.ring()?.version).toBe(ring.version + 10);
   });

@@ -42,9 +42,9 @@ describe('a peer with a long send queue', () => {
     a.write('large', large);
     a.settle();
     a.pass(2 * defaultLimits.readLeaseRenewIntervalMs);
-    const asked = a.take('b', 'append');
-    expect(asked.length).toBeGreaterThan(0);
-    expect(asked.every(({ entries, wantsLease }) => entries.length === 0 && wantsLease)).toBe(true);
+    const requested = a.take('b', 'append');
+    expect(requested.length).toBeGreaterThan(0);
+    expect(requested.every(({ entries, wantsLease }) => entries.length === 0 && wantsLease)).toBe(true);
   });
 });
 

@@ -28,11 +28,11 @@ function started(found: SerializedPolicy | null) {
   const a = new ScriptedWorker({}, {}, { access });
   const fromController = (version: number, hash = 'good') => {
     a.worker.controllerRequest('c', { type: 'access', ...copy(version), hash });
-    for (const answer of disk.splice(0)) answer();
+    for (const response of disk.splice(0)) response();
   };
   const fromPeer = (version: number) => {
     a.from('b', { type: 'access', ...copy(version) });
-    for (const answer of disk.splice(0)) answer();
+    for (const response of disk.splice(0)) response();
   };
   return { a, adopted, disk, fromController, fromPeer };
 }
@@ -42,11 +42,11 @@ describe('a worker that receives an access policy', () => {
     const { a, adopted, disk, fromController, fromPeer } = started(null);
     a.worker.controllerRequest('c', { type: 'access', ...copy(5) });
     expect([adopted, disk.length]).toEqual([[], 1]);
-    for (const answer of disk.splice(0)) answer();
+    for (const response of disk.splice(0)) response();
     for (const version of [5, 4, 7, 6, 7]) fromController(version);
     fromPeer(3);
     expect(adopted).toEqual([5, 7]);
-    expect(a.toldAccess.at(-1)).toBe(7);
+    expect(a.reportedPolicyVersions.at(-1)).toBe(7);
   });
 
   it('accepts an outdated policy when policy-version-monotonic is disabled', () => {

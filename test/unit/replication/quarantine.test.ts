@@ -30,9 +30,9 @@ describe('a worker with quarantined local stores', () => {
     order(3);
     order(2, { runId: 'an earlier run' });
     order(2, { storeId: 'store-b' });
-    expect(a.deletedAside).toEqual([]);
+    expect(a.deletedQuarantined).toEqual([]);
     order(2);
-    expect(a.deletedAside).toEqual([2]);
+    expect(a.deletedQuarantined).toEqual([2]);
   });
 });
 
@@ -69,7 +69,7 @@ describe('quarantining a local store', () => {
 
 describe('a local store on a stale disk', () => {
   const own = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', position: 0 };
-  const doubted = () => {
+  const distrusted = () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
     const distrustReason = 'its disk is stale';
@@ -86,14 +86,14 @@ describe('a local store on a stale disk', () => {
   };
 
   it('can vote again once an administrator has accepted the data loss', () => {
-    const a = doubted();
+    const a = distrusted();
     a.worker.controllerRequest('c', { type: 'trustBoots', stores: [own] });
     a.pass(1_000);
     expect(a.storeReports.at(-1)).toMatchObject({ distrustReason: '', votes: true });
   });
 
   it('stays ineligible to vote when a different boot or local store is trusted', () => {
-    const a = doubted();
+    const a = distrusted();
     const others = [
       { ...own, runId: 'an earlier run' },
       { ...own, id: 'b', storeId: 'store-b' },

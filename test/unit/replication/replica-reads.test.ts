@@ -6,12 +6,12 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
 
-const patient = { applyDelayMs: 60_000 };
+const longApplyDelay = { applyDelayMs: 60_000 };
 const key = 'counter';
 
 /** Creates a follower with `writes` entries, all but the last of which it knows to be committed. */
 function backup(writes: number): ScriptedWorker {
-  const a = new ScriptedWorker({}, patient);
+  const a = new ScriptedWorker({}, longApplyDelay);
   follow(a, 0, writes);
   return a;
 }
@@ -49,7 +49,7 @@ describe('a follower with unapplied entries', () => {
   it('returns the same value during and after apply', () => {
     const a = backup(3);
     expect(a.readHere(key)).toMatchObject(found(2));
-    a.pass(patient.applyDelayMs);
+    a.pass(longApplyDelay.applyDelayMs);
     expect(a.applied).toHaveLength(2);
     expect(a.readHere(key)).toMatchObject(found(2));
     a.settle();
@@ -73,7 +73,7 @@ describe('a follower with unapplied entries', () => {
     a.from('b', a.appendMessage({ epoch: 1, previousSeq: 30, commitSeq: 31, entries: [entry(1, 31, key)] }));
     a.pass(100);
     expect(a.readHere(key)).toMatchObject([{ staleMs: 300, row: { version: { seq: 30 } } }]);
-    a.answerLog();
+    a.completeLogCommands();
     expect(a.readHere(key)).toMatchObject([{ staleMs: 100, row: { version: { seq: 31 } } }]);
   });
 });
@@ -91,7 +91,7 @@ describe('a follower of a leader that the ring has not confirmed', () => {
 
 describe('a primary with unapplied entries', () => {
   it('returns committed values to an eventual read', () => {
-    const a = new ScriptedWorker({}, patient);
+    const a = new ScriptedWorker({}, longApplyDelay);
     a.serve(2);
     a.write(key);
     a.settle();
@@ -101,7 +101,7 @@ describe('a primary with unapplied entries', () => {
   });
 
   it('reports staleness once its leadership has not been confirmed recently', () => {
-    const a = new ScriptedWorker({}, patient);
+    const a = new ScriptedWorker({}, longApplyDelay);
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs: defaultLimits.readLeaseDurationMs });
     expect(a.readHere(key)).toMatchObject([{ staleMs: 0 }]);

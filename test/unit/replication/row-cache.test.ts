@@ -55,12 +55,12 @@ describe('a primary', () => {
     a.write('k');
     commit(a);
     expect(a.read('k')).toMatchObject([{ type: 'found', row: { version: { epoch, seq: 1 } } }]);
-    const asked = a.lookups;
+    const requested = a.lookups;
     expect(a.read('k')).toMatchObject([{ type: 'found', row: { version: { epoch, seq: 1 } } }]);
     a.write('k');
     commit(a);
     expect(a.read('k')).toMatchObject([{ type: 'found', row: { version: { epoch, seq: 2 } } }]);
-    expect(a.lookups).toBe(asked);
+    expect(a.lookups).toBe(requested);
   });
 
   it('returns the applied version of a key while a newer write is uncommitted', () => {
@@ -89,9 +89,9 @@ describe('a primary', () => {
     const a = primary();
     a.read('k');
     a.serve(epoch + 1);
-    const asked = a.lookups;
+    const requested = a.lookups;
     a.worker.write(0, 0, put('k'), () => undefined);
-    expect(a.lookups).toBe(asked + 1);
+    expect(a.lookups).toBe(requested + 1);
   });
 });
 

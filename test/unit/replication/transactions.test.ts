@@ -100,7 +100,7 @@ it('allows key expiration and TTL renewal on a full disk', () => {
   const a = new ScriptedWorker();
   a.serve(2);
   a.diskMeasured({ freeBytes: defaultLimits.diskReserveBytes - 1, totalBytes: 100 * 1024 ** 3 });
-  for (const [type, isFull] of [
+  for (const [type, isFullyReplicated] of [
     ['end', false],
     ['expire', false],
     ['put', true],
@@ -115,7 +115,7 @@ it('allows key expiration and TTL renewal on a full disk', () => {
     a.worker.write(0, 2, { ...put('lock'), type: 'transaction', value }, done);
     a.settle();
     expect(outcomes.some((outcome) => outcome.type === 'notApplied' && outcome.reason === 'full')).toBe(
-      isFull,
+      isFullyReplicated,
     );
   }
 });

@@ -10,9 +10,9 @@ describe('a leader that the ring has not confirmed', () => {
     a.lead(2);
     a.pass(2 * defaultLimits.readLeaseDurationMs);
     a.settle();
-    const wanted = leasesWanted(a);
-    expect(wanted.length).toBeGreaterThan(2);
-    expect(wanted).not.toContain(true);
+    const desired = leasesWanted(a);
+    expect(desired.length).toBeGreaterThan(2);
+    expect(desired).not.toContain(true);
   });
 
   it('requests a read lease as soon as the ring confirms it', () => {

@@ -22,7 +22,7 @@ function compare(seed: number, bytesMax: number, keyCount: number): Found {
   const versions = new VersionCache(bytesMax);
   const model = new Map<string, Version | null>();
   const found: Found = { known: 0, unknown: 0, wrong: [] };
-  const judge = (seen: Version | null | undefined, expected: Version | null | undefined) => {
+  const check = (seen: Version | null | undefined, expected: Version | null | undefined) => {
     if (!isDeepStrictEqual(seen, expected)) found.wrong.push({ seen, expected });
   };
   for (let step = 1; step <= 20_000; step += 1) {
@@ -33,13 +33,13 @@ function compare(seed: number, bytesMax: number, keyCount: number): Found {
     if (held === undefined) found.unknown += 1;
     else {
       found.known += 1;
-      judge(held, model.get(`${term}/${key}`));
+      check(held, model.get(`${term}/${key}`));
     }
     if (random.integer(1, 3) > 1) continue;
     const version = random.integer(1, 10) === 1 ? null : { epoch: 2 ** 40 + step, seq: 2 ** 50 + step };
     versions.put(term, key, version);
     model.set(`${term}/${key}`, version);
-    judge(versions.get(term, key), version);
+    check(versions.get(term, key), version);
   }
   return found;
 }

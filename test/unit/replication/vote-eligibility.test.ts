@@ -33,17 +33,17 @@ describe('without a controller', () => {
     return a;
   }
 
-  function say(a: ScriptedWorker, from: string, change: Partial<PeerMessageOf<'compared'>> = {}): void {
+  function send(a: ScriptedWorker, from: string, change: Partial<PeerMessageOf<'compared'>> = {}): void {
     a.from(from, { type: 'compared', storeId: 'store-a', runId: 'run', distrustReason: '', ...change });
   }
 
   it('a local store votes once all other voters have validated its current boot', () => {
     const a = opened('b', 'c');
     expect(votes(a)).toBe(false);
-    say(a, 'b');
-    say(a, 'c', { runId: 'the run before' });
+    send(a, 'b');
+    send(a, 'c', { runId: 'the run before' });
     expect(votes(a)).toBe(false);
-    say(a, 'c');
+    send(a, 'c');
     expect(votes(a)).toBe(true);
     // Validations from a closed connection are discarded.
     connect(a);
@@ -56,15 +56,15 @@ describe('without a controller', () => {
     a.fence(2);
     a.pass(100);
     expect(a.fenced).toEqual([]);
-    for (const from of ['b', 'c']) say(a, from);
+    for (const from of ['b', 'c']) send(a, from);
     a.pass(100);
     expect(a.fenced).toMatchObject([{ epoch: 2, items: [{ promisedEpoch: 2 }] }]);
   });
 
   it('a single objection overrides all approvals', () => {
     const a = opened('b', 'c');
-    say(a, 'b');
-    say(a, 'c', { distrustReason: 'its disk is stale' });
+    send(a, 'b');
+    send(a, 'c', { distrustReason: 'its disk is stale' });
     a.compared('');
     expect(votes(a)).toBe(false);
   });
@@ -129,7 +129,13 @@ it('persists the deployment ID when a local store becomes eligible, so that clon
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;
-  const answer = { type: 'compared', storeId, runId, isOfAnotherCluster: false, distrustReason: '' } as const;
-  context.eligibility.comparedByController({ ...answer, losses: [] });
+  const response = {
+    type: 'compared',
+    storeId,
+    runId,
+    isOfAnotherCluster: false,
+    distrustReason: '',
+  } as const;
+  context.eligibility.comparedByController({ ...response, losses: [] });
   expect(context.takeEffects()).toMatchObject([{ type: 'log', command: { type: 'home', home: 'here' } }]);
 });

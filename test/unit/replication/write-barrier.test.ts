@@ -8,19 +8,19 @@ afterEach(enableAllRules);
 
 const { readLeaseDurationMs: leaseMs } = defaultLimits;
 
-function ask(a: ScriptedWorker, step: 'hold' | 'resume', requestId = 1): void {
+function request(a: ScriptedWorker, step: 'hold' | 'resume', requestId = 1): void {
   a.worker.controllerRequest('controller', { type: 'mark', requestId, step });
   if (step === 'resume') a.pass(defaultLimits.tickIntervalMs);
 }
 
 /** Creates a primary with a read lease from `b`, one committed entry, and writes paused. */
-function holding(): ScriptedWorker {
+function pausedPrimary(): ScriptedWorker {
   const a = new ScriptedWorker();
   a.serve(2);
   a.write('before');
   a.settle();
   a.from('b', { ...a.ackMessage(2, 1), leaseMs });
-  ask(a, 'hold');
+  request(a, 'hold');
   return a;
 }
 
@@ -28,14 +28,14 @@ const position = { partition: 0, epoch: 2, seq: 1 };
 
 describe('a primary that takes part in a consistent cut', () => {
   it('appends no writes until it is released, then confirms the position it reported', () => {
-    const a = holding();
+    const a = pausedPrimary();
     expect(a.marks).toEqual([
       { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },
     ]);
     const outcomes = a.write('meanwhile');
     a.settle();
     expect(a.replica.log.lastSeq).toBe(1);
-    ask(a, 'resume');
+    request(a, 'resume');
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '', positions: [position] });
     a.from('b', a.ackMessage(2, 2));
@@ -43,15 +43,15 @@ describe('a primary that takes part in a consistent cut', () => {
   });
 
   it('serves reads while writes are paused', () => {
-    expect(holding().ask('before')).toMatchObject([{ type: 'found' }]);
+    expect(pausedPrimary().startRead('before')).toMatchObject([{ type: 'found' }]);
   });
 
   it('resumes writes after a timeout, and then does not confirm the cut', () => {
-    const a = holding();
+    const a = pausedPrimary();
     a.write('meanwhile');
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);
     expect(a.replica.log.lastSeq).toBe(2);
-    ask(a, 'resume');
+    request(a, 'resume');
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'it had to let its writes go' });
   });
@@ -65,15 +65,15 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.replica.log.lastSeq).toBe(0);
     a.from('b', a.ackMessage(2, 0));
     a.pass(maxWritePauseMs / 2 + defaultLimits.tickIntervalMs);
-    ask(a, 'resume');
+    request(a, 'resume');
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'it had to let its writes go' });
   });
 
   it('does not confirm the cut when it could not serve a linearizable read', () => {
     const a = new ScriptedWorker();
     a.serve(2);
-    ask(a, 'hold');
-    ask(a, 'resume');
+    request(a, 'hold');
+    request(a, 'resume');
     a.settle();
     expect(a.marks).toHaveLength(1);
     a.pass(cutConfirmTimeoutMs + defaultLimits.tickIntervalMs);
@@ -87,8 +87,8 @@ describe('a primary that takes part in a consistent cut', () => {
     a.from('b', { ...a.ackMessage(2, 0), leaseMs });
     a.write('in flight');
     a.settle();
-    ask(a, 'hold');
-    ask(a, 'resume');
+    request(a, 'hold');
+    request(a, 'resume');
     a.settle();
     expect(a.marks).toHaveLength(1);
     a.from('b', { ...a.ackMessage(2, 1), leaseMs });
@@ -97,8 +97,8 @@ describe('a primary that takes part in a consistent cut', () => {
   });
 
   it('rejects a second cut while one is in progress', () => {
-    const a = holding();
-    ask(a, 'hold', 2);
+    const a = pausedPrimary();
+    request(a, 'hold', 2);
     expect(a.marks.at(-1)).toMatchObject({ requestId: 2, step: 'held' });
     expect(a.marks.at(-1)?.refused).not.toBe('');
   });
@@ -107,8 +107,8 @@ describe('a primary that takes part in a consistent cut', () => {
     disableRule('cut-needs-lease');
     const a = new ScriptedWorker();
     a.serve(2);
-    ask(a, 'hold');
-    ask(a, 'resume');
+    request(a, 'hold');
+    request(a, 'resume');
     a.settle();
     a.pass(defaultLimits.tickIntervalMs);
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '' });
@@ -116,9 +116,9 @@ describe('a primary that takes part in a consistent cut', () => {
 
   it('confirms the cut after the pause timed out when cut-needs-write-pause is disabled', () => {
     disableRule('cut-needs-write-pause');
-    const a = holding();
+    const a = pausedPrimary();
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);
-    ask(a, 'resume');
+    request(a, 'resume');
     a.settle();
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '' });
   });

@@ -9,38 +9,38 @@ const targetMs = 250;
  * Saturates a pipeline that commits `valuesPerSecond` and returns the number of writes in flight after a
  * minute.
  */
-function underWayAt(valuesPerSecond: number): number {
+function inFlightAt(valuesPerSecond: number): number {
   const window = new WriteWindow(targetMs);
-  const underWay: number[] = [];
+  const inFlight: number[] = [];
   let freeAt = 0;
   for (let now = 0; now < 60_000; now += 1) {
     while (window.fits(valueBytes)) {
       window.began(valueBytes, now);
-      underWay.push(now);
+      inFlight.push(now);
     }
     freeAt = Math.max(freeAt, now);
     const everyMs = 1_000 / valuesPerSecond;
     while (freeAt < now + 1) {
       freeAt += everyMs;
-      const beganAt = underWay.shift();
+      const beganAt = inFlight.shift();
       if (beganAt !== undefined) window.committed(valueBytes, beganAt, now);
     }
   }
-  return underWay.length;
+  return inFlight.length;
 }
 
 describe('the window for large writes', () => {
   it('converges on the amount that commits within the target latency', () => {
     for (const valuesPerSecond of [20, 40, 100]) {
       const inTime = (valuesPerSecond * targetMs) / 1_000;
-      const underWay = underWayAt(valuesPerSecond);
-      expect(underWay).toBeGreaterThanOrEqual(Math.floor(inTime / 2) - 1);
-      expect(underWay).toBeLessThanOrEqual(inTime + 3);
+      const inFlight = inFlightAt(valuesPerSecond);
+      expect(inFlight).toBeGreaterThanOrEqual(Math.floor(inTime / 2) - 1);
+      expect(inFlight).toBeLessThanOrEqual(inTime + 3);
     }
   });
 
   it('always admits one write, regardless of its size and the disk speed', () => {
-    expect(underWayAt(0.5)).toBeGreaterThan(0);
+    expect(inFlightAt(0.5)).toBeGreaterThan(0);
     const window = new WriteWindow(targetMs);
     expect(window.fits(100 * valueBytes)).toBe(true);
     window.began(100 * valueBytes, 0);
@@ -51,7 +51,7 @@ describe('the window for large writes', () => {
 
   it('shrinks once per group of late commits, and resets after an idle period', () => {
     const window = new WriteWindow(targetMs);
-    const roomAt = (now: number) => {
+    const capacityAt = (now: number) => {
       let count = 0;
       for (; window.fits(valueBytes); count += 1) window.began(valueBytes, now);
       return count;
@@ -59,15 +59,15 @@ describe('the window for large writes', () => {
     const commit = (count: number, beganAt: number, now: number) => {
       for (let at = 0; at < count; at += 1) window.committed(valueBytes, beganAt, now);
     };
-    const rooms: number[] = [];
+    const capacities: number[] = [];
     for (let now = 0; now < 7; now += 1) {
-      rooms.push(roomAt(now));
-      commit(rooms.at(-1) ?? 0, now, now + 1);
+      capacities.push(capacityAt(now));
+      commit(capacities.at(-1) ?? 0, now, now + 1);
     }
-    expect(rooms).toEqual([2, 3, 4, 5, 6, 7, 8]);
-    commit(roomAt(10), 10, 11 + targetMs);
-    expect(roomAt(400)).toBe(4);
+    expect(capacities).toEqual([2, 3, 4, 5, 6, 7, 8]);
+    commit(capacityAt(10), 10, 11 + targetMs);
+    expect(capacityAt(400)).toBe(4);
     commit(4, 400, 401);
-    expect(roomAt(60_000)).toBe(2);
+    expect(capacityAt(60_000)).toBe(2);
   });
 });

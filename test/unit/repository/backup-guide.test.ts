@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { parse } from 'yaml';
-import { backupPage, classifiedBlocks, inlineCode, withValues } from '../../support/backup-guide.js';
+import { backupGuideText, classifiedBlocks, inlineCode, withValues } from '../../support/backup-guide.js';
 import {
   helmValuesErrors,
   manifestErrors,
@@ -39,12 +39,12 @@ describe('classification', () => {
     ['a variant of a tested command', '```sh\nnpx kvorum undo other --to 1-1\n```\n'],
   ])('fails when the page gains %s', (_name, block) => {
     expect(() => classifiedBlocks()).not.toThrow();
-    expect(() => classifiedBlocks(`${backupPage}\n${block}`)).toThrow('add a line to');
+    expect(() => classifiedBlocks(`${backupGuideText}\n${block}`)).toThrow('add a line to');
   });
 
   it('finds a notice in the section of every untested block', () => {
     const untested = classifiedBlocks().filter(({ coverage }) => coverage === 'untested');
-    const lines = backupPage.split('\n');
+    const lines = backupGuideText.split('\n');
     expect(untested.length).toBeGreaterThan(0);
     for (const { line } of untested) {
       const sections = lines.slice(0, line).join('\n').split(/^#+ /m);

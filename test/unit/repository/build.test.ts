@@ -79,7 +79,7 @@ it('removes the output of a source file that replaced another one', () => {
 it.each([
   ['an output file is deleted', () => rmSync(inRoot('dist/core/hash.js'))],
   ['the compiler options change', () => write('core/tsconfig.json', '{}')],
-])('is stale after %s', (_case, change) => {
+])('is stale after %s', (_title, change) => {
   change();
   expect(isStale(root)).toBe(true);
 });

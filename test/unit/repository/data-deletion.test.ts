@@ -9,10 +9,10 @@ import { safetyRules } from '../../../core/safety-rules.js';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const page = readFileSync(path.join(root, 'docs/internals/data-deletion.md'), 'utf8');
-const sources = ['core', 'backup', 'node', 'operator', 'cli/local', 'platform'].flatMap((folder) =>
-  readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
+const sources = ['core', 'backup', 'node', 'operator', 'cli/local', 'platform'].flatMap((directory) =>
+  readdirSync(path.join(root, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts'))
-    .map((name) => path.join(folder, name)),
+    .map((name) => path.join(directory, name)),
 );
 const calls = /\b(rm|rmSync|unlink|unlinkSync|rename|renameSync|truncate|truncateSync)\(/;
 const deletion = new RegExp(`${calls.source}|DELETE FROM|DROP TABLE|method: 'DELETE'`);
@@ -29,8 +29,9 @@ it('lists every source file that deletes data', () => {
 });
 
 it('mentions only existing files and safety rules', () => {
-  const isThere = (name: string) => sources.some((source) => source === name || source.endsWith(`/${name}`));
-  expect(quoted(/`([\w/-]+\.ts)`/g).filter((name) => !isThere(name))).toEqual([]);
+  const isPresent = (name: string) =>
+    sources.some((source) => source === name || source.endsWith(`/${name}`));
+  expect(quoted(/`([\w/-]+\.ts)`/g).filter((name) => !isPresent(name))).toEqual([]);
   const rules = quoted(/`([a-z]+(?:-[a-z]+)+)`/g);
   expect(rules.filter((name) => !(name in safetyRules))).toEqual([]);
 });

@@ -89,7 +89,7 @@ it("does not raise the major version with the repository's pending changesets", 
 it.each([
   ['a malformed changeset', { 'odd.md': 'Queues.\n' }],
   ['no changeset', {}],
-])('fails and changes nothing with %s', (_case, changesets) => {
+])('fails and changes nothing with %s', (_title, changesets) => {
   replaceChangesets(changesets);
   expect(prepare).toThrow(/changeset/i);
   expect(readFileSync(path.join(clone, 'cli/package.json'))).toEqual(

@@ -24,8 +24,8 @@ it('mentions only existing settings', () => {
 
 it('documents the minimum of each limit that has one', () => {
   for (const [key, setting] of Object.entries(limitSettings)) {
-    const refusal = refusalOf(() => setting.parse('0'));
-    const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(refusal);
+    const rejection = refusalOf(() => setting.parse('0'));
+    const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(rejection);
     if (least?.[1] === '1') continue;
     const row = page.split('\n').find((line) => line.startsWith(`| \`${flagNames(key)[0]} `));
     expect(row?.split(' | ')[2]).toBe(`\`${least?.[1]}${least?.[2] ?? ''}\``);

@@ -26,7 +26,7 @@ describe('an epoch is in range', () => {
       today - 1_000 * hourMs,
     ],
     ['on a host whose clock is not set', now, 0, 0],
-  ])('%s', (_when, epoch, known, wall) => {
+  ])('%s', (_title, epoch, known, wall) => {
     expect(isEpochInRange(epoch, known, wall)).toBe(true);
   });
 });
@@ -36,7 +36,7 @@ describe('an epoch is out of range', () => {
     ['far above both the clock and the known epoch', now + maxEpochJump + 1, 7, today],
     ['at the maximum safe integer, even with an unset clock', Number.MAX_SAFE_INTEGER, now, 0],
     ['at the upper limit of all epochs', epochsMax, now, today],
-  ])('%s', (_when, epoch, known, wall) => {
+  ])('%s', (_title, epoch, known, wall) => {
     expect(isEpochInRange(epoch, known, wall)).toBe(false);
   });
 });

@@ -42,8 +42,8 @@ function boundOfReplicas(cluster: Cluster): number {
   let load = bound(total, cluster.members.length);
   if (sizes.length < voters) return load;
   const most = Math.ceil((20 * total) / (10 * cluster.members.length));
-  const room = () => sizes.reduce((sum, size) => sum + Math.min(size * load, cluster.partitionCount), 0);
-  while (load < Math.min(most, cluster.partitionCount) && room() < total) load += 1;
+  const capacity = () => sizes.reduce((sum, size) => sum + Math.min(size * load, cluster.partitionCount), 0);
+  while (load < Math.min(most, cluster.partitionCount) && capacity() < total) load += 1;
   return load;
 }
 
@@ -113,12 +113,12 @@ describe('a new placement', () => {
           fc.pre(zones.size >= voters);
           const total = voters * cluster.partitionCount;
           const loadMax = boundOfReplicas(cluster);
-          const room = [...zones.values()].reduce(
+          const capacity = [...zones.values()].reduce(
             (sum, workers) => sum + Math.min(workers * loadMax, cluster.partitionCount),
             0,
           );
           const sharing = countSharingZone(planPlacement(cluster), cluster.members);
-          expect(sharing).toBe(Math.max(0, total - room));
+          expect(sharing).toBe(Math.max(0, total - capacity));
         }),
       );
     },

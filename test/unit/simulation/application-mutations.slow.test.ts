@@ -21,7 +21,7 @@ it.each<[MutationName, RegExp]>([
 ])(
   'detects the mutation %s',
   async (rule, checker) => {
-    const mutation = { rule, place: null };
+    const mutation = { rule, site: null };
     let [seed, found] = [0, ''];
     while (found === '' && seed < seedsMax) {
       seed += 1;

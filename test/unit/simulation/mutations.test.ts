@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from '@jest/globals';
 import { safetyRules } from '../../../core/safety-rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
-import { placesIn } from '../../simulation/mutation-sites.js';
-import { findMutations, nameOf } from '../../simulation/mutations.js';
+import { parseSites } from '../../simulation/mutation-sites.js';
+import { findMutations, mutationName } from '../../simulation/mutations.js';
 import { disablesEverywhere, seedOrder } from '../../simulation/mutation-search.js';
 
 const text = `
@@ -24,8 +24,8 @@ const mutationNames = [...Object.keys(safetyRules), ...clientMutations];
 
 describe('mutations', () => {
   it('are located in compiled files, ignoring comments', () => {
-    const places = placesIn('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
-    expect(places).toEqual([
+    const sites = parseSites('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
+    expect(sites).toEqual([
       ['ack-after-durable', 'core/any first', 'core/any.js:4:12'],
       ['voters-only', 'core/any first', 'core/any.js:5:13'],
       ['ack-after-durable', 'core/any first 2', 'core/any.js:5:37'],
@@ -38,13 +38,13 @@ describe('mutations', () => {
     expect(new Set(mutations.map(({ rule }) => rule)).size).toBe(mutationNames.length);
     expect(
       mutations.filter(
-        ({ rule, place }) =>
+        ({ rule, site }) =>
           rule in safetyRules &&
-          place === null &&
-          !mutations.some((mutation) => mutation.rule === rule && mutation.place !== null),
+          site === null &&
+          !mutations.some((mutation) => mutation.rule === rule && mutation.site !== null),
       ),
     ).toEqual([]);
-    expect(new Set(mutations.map(nameOf)).size).toBe(mutations.length);
+    expect(new Set(mutations.map(mutationName)).size).toBe(mutations.length);
   });
 
   it('include exactly one per rule that disables it everywhere', () => {

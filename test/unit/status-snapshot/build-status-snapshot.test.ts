@@ -7,12 +7,12 @@ import {
 import type { ControllerView } from '../../../core/control/status/controller-view.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { parsePartition } from '../../../core/status-snapshot/partition-encoding.js';
-import { report, Scene } from '../control/planner-fixture.js';
+import { report, PlannerFixture } from '../control/planner-fixture.js';
 
 const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 
-function sightOf(scene: Scene, change: Partial<ControllerView> = {}): ControllerView {
-  const view = scene.view();
+function healthOf(fixture: PlannerFixture, change: Partial<ControllerView> = {}): ControllerView {
+  const view = fixture.view();
   const { now, record, workers } = view;
   return {
     now,
@@ -31,8 +31,8 @@ function sightOf(scene: Scene, change: Partial<ControllerView> = {}): Controller
   };
 }
 
-function seen(change?: (scene: Scene) => void): ControlSnapshot {
-  return buildStatusSnapshot(sightOf(new Scene(change)));
+function seen(change?: (fixture: PlannerFixture) => void): ControlSnapshot {
+  return buildStatusSnapshot(healthOf(new PlannerFixture(change)));
 }
 
 function stateOf(snapshot: ControlSnapshot): string {
@@ -55,7 +55,7 @@ describe('the snapshot of a partition', () => {
   });
 
   it('is leaderless from the loss of its primary to the end of the failover', () => {
-    const snapshot = seen((scene) => scene.dead('a', 1_000));
+    const snapshot = seen((fixture) => fixture.dead('a', 1_000));
     expect(stateOf(snapshot)).toBe('leaderless');
     expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: 'failing over 1 partition' });
     expect(snapshot.workers.map(({ state }) => state)).toEqual(['unreachable', 'ready', 'ready', 'ready']);
@@ -63,10 +63,10 @@ describe('the snapshot of a partition', () => {
 
   it('is not leaderless before a new primary has had time to report that it is serving', () => {
     const quiet = (aboutToServe: boolean, isLost = false) =>
-      seen((scene) => {
-        scene.facts('a').replicas.set(0, report(false));
-        scene.aboutToServe = aboutToServe;
-        if (isLost) scene.dead('a', 1);
+      seen((fixture) => {
+        fixture.worker('a').replicas.set(0, report(false));
+        fixture.aboutToServe = aboutToServe;
+        if (isLost) fixture.dead('a', 1);
       });
     expect([quiet(true), quiet(false), quiet(true, true)].map(stateOf)).toEqual([
       ...['full', 'leaderless', 'leaderless'],
@@ -74,7 +74,7 @@ describe('the snapshot of a partition', () => {
   });
 
   it('is under-replicated while a follower is down, and shows the time until replacement', () => {
-    const snapshot = seen((scene) => scene.dead('b', 10_000));
+    const snapshot = seen((fixture) => fixture.dead('b', 10_000));
     expect(stateOf(snapshot)).toBe('under');
     expect(snapshot.head.condition).toBe('repairing');
     const remainingMs = defaultLimits.replacementDelayMs - 10_000;
@@ -84,26 +84,26 @@ describe('the snapshot of a partition', () => {
   });
 
   it('shows no replacement time when no worker can replace a dead one', () => {
-    const snapshot = seen((scene) => {
-      scene.dead('b', 10_000);
-      scene.dead('d', 10_000);
+    const snapshot = seen((fixture) => {
+      fixture.dead('b', 10_000);
+      fixture.dead('d', 10_000);
     });
     expect(snapshot.works).toMatchObject([{ kind: 'absence', worker: 'b', remainingMs: null }]);
   });
 
   it('is without quorum when a majority of its voters is down', () => {
-    const snapshot = seen((scene) => {
-      scene.dead('a', 1);
-      scene.dead('b', 1);
+    const snapshot = seen((fixture) => {
+      fixture.dead('a', 1);
+      fixture.dead('b', 1);
     });
     expect(stateOf(snapshot)).toBe('noQuorum');
     expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: '1 partition without quorum' });
   });
 
   it('is without quorum when enough voters are up but none can be the leader', () => {
-    const snapshot = seen((scene) => {
-      scene.dead('a', 20_000);
-      scene.unserved = 'their disks lost what they had acknowledged';
+    const snapshot = seen((fixture) => {
+      fixture.dead('a', 20_000);
+      fixture.unserved = 'their disks lost what they had acknowledged';
     });
     expect(stateOf(snapshot)).toBe('noQuorum');
     expect(snapshot.head).toMatchObject({
@@ -113,9 +113,9 @@ describe('the snapshot of a partition', () => {
   });
 
   it('is flagged with fewer than three replicas, even if that is the configured number', () => {
-    const snapshot = seen((scene) => {
-      scene.replicationFactor = 2;
-      scene.partition.voters.pop();
+    const snapshot = seen((fixture) => {
+      fixture.replicationFactor = 2;
+      fixture.partition.voters.pop();
     });
     expect(stateOf(snapshot)).toBe('few');
     expect(snapshot.head).toMatchObject({
@@ -128,22 +128,22 @@ describe('the snapshot of a partition', () => {
   });
 
   it('raises no alarm before the workers have reported to a new controller', () => {
-    const snapshot = seen((scene) => {
-      for (const facts of scene.workers.all()) Object.assign(facts, { liveness: 'unknown', storeId: '' });
+    const snapshot = seen((fixture) => {
+      for (const input of fixture.workers.all()) Object.assign(input, { liveness: 'unknown', storeId: '' });
     });
     expect(stateOf(snapshot)).toBe('unreported');
     expect(snapshot.head).toMatchObject({ condition: 'starting', message: 'initializing' });
     expect(snapshot.ages).toEqual([null, null, null, null]);
-    const partly = seen((scene) => {
-      Object.assign(scene.facts('a'), { complete: false, replicas: new Map() });
+    const partly = seen((fixture) => {
+      Object.assign(fixture.worker('a'), { complete: false, replicas: new Map() });
     });
     expect(stateOf(partly)).toBe('unreported');
   });
 
   it('shows snapshot transfer progress and replication lag', () => {
-    const snapshot = seen((scene) => {
-      scene.learner('d', 'sd', false);
-      const followers = scene.facts('a').replicas.get(0)?.followers ?? [];
+    const snapshot = seen((fixture) => {
+      fixture.learner('d', 'sd', false);
+      const followers = fixture.worker('a').replicas.get(0)?.followers ?? [];
       for (const entry of followers) entry.lag = entry.id === 'd' ? 400 : 2;
     });
     expect(parsePartition(snapshot.partitions[0] ?? '')).toMatchObject({ moving: true, learners: [3] });
@@ -161,14 +161,16 @@ describe('the snapshot of a partition', () => {
 
 describe('the snapshot without a ring', () => {
   it('reports what the controller is waiting for, or why it has halted', () => {
-    const scene = new Scene();
+    const fixture = new PlannerFixture();
     const bare = { record: null, view: null };
-    const waiting = buildStatusSnapshot(sightOf(scene, { ...bare, waitingFor: 'a majority of the workers' }));
+    const waiting = buildStatusSnapshot(
+      healthOf(fixture, { ...bare, waitingFor: 'a majority of the workers' }),
+    );
     expect(waiting.head).toMatchObject({ condition: 'starting', waitingFor: 'a majority of the workers' });
     expect(waiting.partitions).toEqual([]);
     expect(waiting.workers).toHaveLength(4);
     const stopped = buildStatusSnapshot(
-      sightOf(scene, { ...bare, halted: 'the document is older than the workers' }),
+      healthOf(fixture, { ...bare, halted: 'the document is older than the workers' }),
     );
     expect(stopped.head).toMatchObject({ condition: 'stopped', message: 'halted' });
     expect(stopped.head.waitingFor).toBe('the document is older than the workers');

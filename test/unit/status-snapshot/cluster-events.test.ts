@@ -6,7 +6,7 @@ import { ManualTimers } from '../../support/manual-timers.js';
 
 function started() {
   const timers = new ManualTimers();
-  const told: string[] = [];
+  const reported: string[] = [];
   const counts = {
     total: 64,
     fullyReplicated: 64,
@@ -20,42 +20,42 @@ function started() {
   const events = new ClusterEvents(
     timers,
     { counts: () => known.counts, shouldReportLoss: () => known.counts !== null },
-    (type, reason, text) => told.push(`${timers.now()} ${type} ${reason}: ${text}`),
+    (type, reason, text) => reported.push(`${timers.now()} ${type} ${reason}: ${text}`),
   );
-  return { timers, told, counts, known, events };
+  return { timers, reported, counts, known, events };
 }
 
 describe('human-readable cluster events', () => {
   it('summarize a failover of many partitions in one event, and report the recovery', () => {
-    const { timers, told, counts, events } = started();
+    const { timers, reported, counts, events } = started();
     counts.fullyReplicated = 32;
     events.handle({
       message: '',
       fields: { event: 'worker_unreachable', worker: 'worker-2', evidence: 'connection refused' },
     });
     timers.advance(100);
-    for (const [count, tookMs] of [
+    for (const [count, elapsedMs] of [
       [30, 300],
       [2, 331],
     ] as const) {
-      const fields = { kind: 'failover', count, partitions: '', tookMs, epoch: 9 };
+      const fields = { kind: 'failover', count, partitions: '', tookMs: elapsedMs, epoch: 9 };
       events.handle({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
     }
     timers.advance(10_000);
     counts.fullyReplicated = 64;
     timers.advance(2_000);
-    expect(told).toEqual([
+    expect(reported).toEqual([
       '0 Warning WorkerUnreachable: worker-2 is unreachable: connection refused',
       '1100 Warning Failover: 32 partitions failed over in 331 ms',
       '12000 Normal FullyReplicated: All 64 partitions are fully replicated after 12.0 s',
     ]);
     timers.advance(100_000);
-    expect(told).toHaveLength(3);
+    expect(reported).toHaveLength(3);
     expect(timers.count).toBe(0);
   });
 
   it('aggregate a long operation, omitting details that differ per partition', () => {
-    const { timers, told, counts, events } = started();
+    const { timers, reported, counts, events } = started();
     counts.fullyReplicated = 32;
     for (let partition = 0; partition < 8; partition += 1) {
       const fields = { partition, worker: 'worker-4', reason: 'worker-2 is down' };
@@ -63,13 +63,13 @@ describe('human-readable cluster events', () => {
       timers.advance(1_000);
     }
     timers.advance(10_000);
-    expect(told).toContain(
+    expect(reported).toContain(
       '10000 Normal ReplicaRebuildStarted: Building replicas of 8 partitions on worker-4: worker-2 is down',
     );
   });
 
   it('report intermediate steps before the recovery', () => {
-    const { timers, told, events } = started();
+    const { timers, reported, events } = started();
     events.handle({
       message: '',
       fields: { event: 'worker_unreachable', worker: 'w', evidence: 'no answer' },
@@ -77,7 +77,7 @@ describe('human-readable cluster events', () => {
     const fields = { kind: 'replace', count: 1, partitions: '1', tookMs: 5 };
     events.handle({ message: '', fields: { event: 'partitions_reconfigured', ...fields } });
     timers.advance(60_000);
-    expect(told.map((line) => line.split(' ')[2])).toEqual([
+    expect(reported.map((line) => line.split(' ')[2])).toEqual([
       'WorkerUnreachable:',
       'ReplicasReplaced:',
       'FullyReplicated:',
@@ -85,7 +85,7 @@ describe('human-readable cluster events', () => {
   });
 
   it('report no lost worker before a ring exists, and stop polling while the status is unknown', () => {
-    const { timers, told, known, events } = started();
+    const { timers, reported, known, events } = started();
     known.counts = null;
     events.handle({
       message: '',
@@ -93,7 +93,7 @@ describe('human-readable cluster events', () => {
     });
     events.handle({ message: '', fields: { event: 'ring_created' } });
     timers.advance(60_000);
-    expect(told).toEqual(['0 Normal RingCreated: The ring was created']);
+    expect(reported).toEqual(['0 Normal RingCreated: The ring was created']);
     expect(timers.count).toBe(0);
   });
 });
@@ -132,7 +132,7 @@ describe('EventLog', () => {
   });
 
   it('loads only valid events from a file', () => {
-    const event = { at: 5, severity: 'warning', reason: 'R', text: 'told' };
+    const event = { at: 5, severity: 'warning', reason: 'R', text: 'reported' };
     expect(parseStoredEvents([event, { ...event, at: 'now' }, { ...event, severity: 'loud' }, {}])).toEqual([
       event,
     ]);

@@ -7,21 +7,21 @@ import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-sna
 import { EventLog } from '../../../operator/events/event-log.js';
 import { SnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
 import { parseActivity, ActivityPoller } from '../../../operator/status-page/activity-poller.js';
-import { Scene } from '../control/planner-fixture.js';
+import { PlannerFixture } from '../control/planner-fixture.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
 function setUp() {
   const timers = new ManualTimers();
-  const scene = new Scene();
+  const fixture = new PlannerFixture();
   const log = new EventLog(
     () => timers.wall(),
     () => feed.sendSoon(),
   );
-  const looks = { count: 0, blind: false, active: 'me' };
+  const polls = { count: 0, blind: false, active: 'me' };
   const controllerView = (): ControllerView | null => {
-    looks.count += 1;
-    if (looks.blind) return null;
-    const view = scene.view();
+    polls.count += 1;
+    if (polls.blind) return null;
+    const view = fixture.view();
     const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
     const { now, record, workers } = view;
     return {
@@ -43,13 +43,13 @@ function setUp() {
     controller: 'me',
     heartbeatTimeoutMs: 1_500,
     controllerView,
-    active: () => looks.active,
+    active: () => polls.active,
     events: () => log.all(),
   };
   const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
   const feed: SnapshotFeed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
   const snapshot = () => JSON.parse(feed.state()) as ClusterSnapshot;
-  return { timers, scene, log, looks, feed, snapshot };
+  return { timers, scene: fixture, log, looks: polls, feed, snapshot };
 }
 
 describe('SnapshotFeed', () => {
@@ -137,7 +137,7 @@ describe('SnapshotFeed', () => {
 });
 
 describe('recent worker activity', () => {
-  const answer = (run: string, slot: number, writes: number) => ({
+  const response = (run: string, slot: number, writes: number) => ({
     worker: 'a',
     bootId: run,
     slotMs,
@@ -148,15 +148,15 @@ describe('recent worker activity', () => {
   it('is summed over workers and boots, and retained when a worker disappears', async () => {
     const timers = new ManualTimers();
     const slot = timeSlotAt(timers.wall());
-    const answers = new Map<string, unknown>([
-      ['http://a', answer('run-1', slot, 40)],
-      ['http://b', answer('run-2', slot, 60)],
+    const responses = new Map<string, unknown>([
+      ['http://a', response('run-1', slot, 40)],
+      ['http://b', response('run-2', slot, 60)],
     ]);
-    const asked: string[] = [];
+    const requested: string[] = [];
     const activities = new ActivityPoller((url, since) => {
-      asked.push(`${url} ${since}`);
-      const told = answers.get(url);
-      return told === undefined ? Promise.reject(new Error('gone')) : Promise.resolve(told);
+      requested.push(`${url} ${since}`);
+      const response = responses.get(url);
+      return response === undefined ? Promise.reject(new Error('gone')) : Promise.resolve(response);
     }, timers);
     const workers = [
       { id: 'a', url: 'http://a' },
@@ -165,16 +165,16 @@ describe('recent worker activity', () => {
       { id: 'd', url: '' },
     ];
     await activities.refresh(workers);
-    expect(asked.sort()).toEqual(['http://a 0', 'http://b 0', 'http://c 0']);
+    expect(requested.sort()).toEqual(['http://a 0', 'http://b 0', 'http://c 0']);
     expect(activities.slots()).toMatchObject([{ slot, writes: 100, failed: 2 }]);
     expect(activities.disk('a')).toEqual({ used: 10, free: 90 });
     expect(activities.disk('c')).toBeNull();
     expect(activities.writesPerSecond('b')).toBeGreaterThan(0);
-    answers.set('http://a', answer('run-3', slot, 5));
-    answers.delete('http://b');
+    responses.set('http://a', response('run-3', slot, 5));
+    responses.delete('http://b');
     timers.advance(15_000);
     await activities.refresh(workers);
-    expect(asked).toContain(`http://a ${slot - 1}`);
+    expect(requested).toContain(`http://a ${slot - 1}`);
     expect(activities.slots()).toMatchObject([{ slot, writes: 105 }]);
     expect(activities.disk('b')).toBeNull();
     timers.advance(3_600_000);
@@ -183,12 +183,12 @@ describe('recent worker activity', () => {
   });
 
   it('is accepted from a worker of release 0.2.0', () => {
-    const { bootId, ...others } = answer('boot', 7, 1);
+    const { bootId, ...others } = response('boot', 7, 1);
     expect(parseActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
   });
 
   it('is rejected if it is malformed', () => {
-    const good = answer('run', 7, 1);
+    const good = response('run', 7, 1);
     expect(parseActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
     expect(parseActivity({ ...good, disk: null })).toMatchObject({ disk: null });
     const slots = (change: object) => ({ ...good, slots: [{ ...good.slots[0], ...change }] });

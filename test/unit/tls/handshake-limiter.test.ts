@@ -4,12 +4,12 @@ import { ManualTimers } from '../../support/manual-timers.js';
 
 function turns() {
   const timers = new ManualTimers();
-  const begun: number[] = [];
+  const started: number[] = [];
   const taking = new HandshakeLimiter((run, delayMs) => timers.after(delayMs, run));
   const take = (count: number) => {
-    for (let at = 0; at < count; at += 1) taking.acquire(() => begun.push(timers.now()));
+    for (let at = 0; at < count; at += 1) taking.acquire(() => started.push(timers.now()));
   };
-  return { timers, begun, take, taking };
+  return { timers, begun: started, take, taking };
 }
 
 it('starts at most four handshakes per 10 ms, each exactly once', () => {

@@ -6,11 +6,11 @@ import { rmSync } from 'node:fs';
 import { afterAll, beforeEach, expect, it } from '@jest/globals';
 import { issueCertificate, type CertificateWithKey } from '../../../platform/tls/built-in-ca.js';
 import { CertificateError, ServerCertificate } from '../../../platform/tls/server-certificate.js';
-import { CertificateFolder, localNames } from '../../support/certificates.js';
+import { CertificateDirectory, localNames } from '../../support/certificates.js';
 
 const dayMs = 86_400_000;
-const folder = new CertificateFolder();
-const issued = (days: number) => issueCertificate(folder.authority, localNames, Date.now() + days * dayMs);
+const directory = new CertificateDirectory();
+const issued = (days: number) => issueCertificate(directory.authority, localNames, Date.now() + days * dayMs);
 const good = issued(0);
 const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2_048 })
   .privateKey.export({ type: 'pkcs8', format: 'pem' })
@@ -19,17 +19,17 @@ let now: number;
 let certificate: ServerCertificate;
 
 function install({ cert, key }: CertificateWithKey): void {
-  folder.write('tls.crt', cert);
-  folder.write('tls.key', key);
+  directory.write('tls.crt', cert);
+  directory.write('tls.key', key);
 }
 
 beforeEach(() => {
   now = Date.now();
   install(good);
-  certificate = new ServerCertificate(folder.files, null, () => now);
+  certificate = new ServerCertificate(directory.files, null, () => now);
   certificate.read();
 });
-afterAll(() => folder.remove());
+afterAll(() => directory.remove());
 
 it.each<[string, () => void, string]>([
   ['a key of another algorithm', () => install({ ...good, key: rsaKey }), 'does not match'],
@@ -38,8 +38,8 @@ it.each<[string, () => void, string]>([
   ['an expired certificate', () => install(issued(-400)), 'has expired'],
   ['a truncated certificate', () => install({ ...good, cert: good.cert.slice(0, 200) }), 'cannot be used'],
   ['an empty key', () => install({ ...good, key: '' }), 'cannot be used'],
-  ['a deleted file', () => rmSync(folder.files.tlsCert), 'cannot be read'],
-])('keeps the working certificate and reports %s until it is corrected', (_what, damage, problem) => {
+  ['a deleted file', () => rmSync(directory.files.tlsCert), 'cannot be read'],
+])('keeps the working certificate and reports %s until it is corrected', (_title, damage, problem) => {
   const { context, expiresAt: endsAt } = certificate;
   damage();
   expect(() => certificate.read()).toThrow(CertificateError);
@@ -58,7 +58,7 @@ it('switches to a deferred certificate once it is valid', () => {
 
 it('uses a certificate that is not valid yet if there is no other, and reports it', () => {
   install(issued(1));
-  const first = new ServerCertificate(folder.files, null, () => now);
+  const first = new ServerCertificate(directory.files, null, () => now);
   expect([first.read(), first.problem]).toEqual([true, expect.stringContaining('not valid before')]);
   now += dayMs;
   expect(first.problem).toBe('');

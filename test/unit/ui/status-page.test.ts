@@ -119,7 +119,7 @@ describe('the latency chart', () => {
       slot(5, null, null),
       slot(6, 1, 1),
     ]);
-    expect(found.map((stretch) => stretch.map(({ slot: number }) => number))).toEqual([[1, 2], [4], [6]]);
+    expect(found.map((range) => range.map(({ slot: number }) => number))).toEqual([[1, 2], [4], [6]]);
   });
 });
 

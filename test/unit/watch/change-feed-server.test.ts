@@ -19,20 +19,20 @@ it('keeps each response within the message size limit, and eventually returns al
       through: { epoch: 1, seq: 1 },
     });
   const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
-  const answers = new ChangeFeedServer(local, { now: () => 0, wall: () => 0 }, () => undefined);
+  const responses = new ChangeFeedServer(local, { now: () => 0, wall: () => 0 }, () => undefined);
   const seqs = new Map(Array.from({ length: 128 }, (_, partition) => [partition, 0]));
-  for (let asked = 0; asked < 128 && [...seqs.values()].includes(0); asked += 1) {
+  for (let requested = 0; requested < 128 && [...seqs.values()].includes(0); requested += 1) {
     const partitions = [...seqs].map(([partition, seq]) => ({
       partition,
       epoch: 1,
       after: { epoch: 1, seq },
     }));
-    const told: PartitionChanges[] = [];
-    answers.serve({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => told.push(...parts));
-    expect(encode(changesResponseCodec, { parts: told, ringVersion: 1 }).length).toBeLessThan(
+    const reported: PartitionChanges[] = [];
+    responses.serve({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => reported.push(...parts));
+    expect(encode(changesResponseCodec, { parts: reported, ringVersion: 1 }).length).toBeLessThan(
       messageBytesMax,
     );
-    for (const { partition, through } of told) seqs.set(partition, through.seq);
+    for (const { partition, through } of reported) seqs.set(partition, through.seq);
   }
   expect([...seqs.values()]).not.toContain(0);
 });
@@ -44,11 +44,11 @@ it('does not withhold the positions of healthy partitions while another partitio
   };
   const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
   let now = 0;
-  const answers = new ChangeFeedServer(local, { now: () => now, wall: () => 0 }, () => undefined);
+  const responses = new ChangeFeedServer(local, { now: () => now, wall: () => 0 }, () => undefined);
   const partitions = [0, 1].map((partition) => ({ partition, epoch: 1, after: null }));
   const received: PartitionChanges[] = [];
-  answers.serve({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
+  responses.serve({ partitions, bytesMax: 1, waitMs: 2_000 }, (parts) => received.push(...parts));
   now = 1_000;
-  answers.tick();
+  responses.tick();
   expect(received).toMatchObject([{ partition: 1, state: 'found' }]);
 });

@@ -9,25 +9,25 @@ import { ChangeFeed, type ChangeFeedOptions } from '../../../node/cluster/watch/
 
 const at = (seq: number): Version => ({ epoch: 1, seq });
 
-class AskedFeed {
-  readonly told: number[] = [];
-  readonly asked: { after: Version | null; answer: (through: number) => void }[] = [];
+class ScriptedFeed {
+  readonly reported: number[] = [];
+  readonly requests: { after: Version | null; answer: (through: number) => void }[] = [];
   readonly feed: ChangeFeed;
   private deferred: (() => void)[] = [];
 
   constructor() {
     const ring = { partitions: [{ epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] }] };
-    const answer = ({ partitions }: ChangesRequest, done: (parts: PartitionChanges[]) => void) => {
+    const response = ({ partitions }: ChangesRequest, done: (parts: PartitionChanges[]) => void) => {
       const part = { partition: 0, state: 'found' as const, entries: [], detail: '' };
       const after = partitions[0]?.after ?? null;
-      this.asked.push({ after, answer: (seq) => done([{ ...part, through: at(seq) }]) });
+      this.requests.push({ after, answer: (seq) => done([{ ...part, through: at(seq) }]) });
     };
     const options = {
-      ...{ id: 'a', clock: { now: () => 0 }, answers: { answer }, local: { ring: () => ring } },
+      ...{ id: 'a', clock: { now: () => 0 }, answers: { answer: response }, local: { ring: () => ring } },
       defer: (run: () => void) => void this.deferred.push(run),
     };
     this.feed = new ChangeFeed(options as unknown as ChangeFeedOptions, {
-      changes: (_partition, _entries, { seq }) => void this.told.push(seq),
+      changes: (_partition, _entries, { seq }) => void this.reported.push(seq),
       gone: () => undefined,
     });
   }
@@ -44,19 +44,19 @@ class AskedFeed {
 }
 
 it('ignores a superseded response that would leave a gap', () => {
-  const feed = new AskedFeed();
+  const feed = new ScriptedFeed();
   for (const position of [at(20), at(5)]) feed.begin(position);
-  const [first, second] = feed.asked;
+  const [first, second] = feed.requests;
   first?.answer(22);
   second?.answer(8);
   feed.turn();
-  expect(feed.told).toEqual([8]);
-  expect(feed.asked.at(-1)?.after).toEqual(at(8));
+  expect(feed.reported).toEqual([8]);
+  expect(feed.requests.at(-1)?.after).toEqual(at(8));
 });
 
 it('takes its initial position only from a request that was sent after it was started', () => {
-  const feed = new AskedFeed();
+  const feed = new ScriptedFeed();
   for (const position of [at(5), null, null]) feed.begin(position);
-  for (const [index, request] of feed.asked.entries()) request.answer(10 + index);
-  expect(feed.told).toEqual([12]);
+  for (const [index, request] of feed.requests.entries()) request.answer(10 + index);
+  expect(feed.reported).toEqual([12]);
 });

@@ -4,7 +4,7 @@ import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { Watch, WatchSink } from '../../../node/ports.js';
 import type { Change } from '../../../node/cluster/watch/change.js';
-import { OneWorker } from './watch-harness.js';
+import { WatchHarness } from './watch-harness.js';
 
 const partitions = [0, 1];
 /** More than the hub serves in one event loop iteration. */
@@ -19,7 +19,7 @@ class Watcher implements WatchSink {
   private cursor: ReturnType<Watch['positions']> | null = null;
 
   constructor(
-    private readonly worker: OneWorker,
+    private readonly worker: WatchHarness,
     private readonly style: (typeof styles)[number],
   ) {
     this.watch = this.subscribe();
@@ -86,7 +86,7 @@ const step = fc.oneof(
 
 /** Runs the steps, and returns the number of watchers that missed, repeated or reordered a change. */
 function countWrongWatchers(steps: readonly Step[]): number {
-  const worker = new OneWorker(partitions.length);
+  const worker = new WatchHarness(partitions.length);
   const watchers = Array.from(
     { length: watcherCount },
     (_, n) => new Watcher(worker, styles[n % 3] ?? 'stream'),

@@ -9,7 +9,7 @@ import type { ChangeFeedOptions } from '../../../node/cluster/watch/change-feed.
 import { WatchHub } from '../../../node/cluster/watch/watch-hub.js';
 import { entry } from '../../integration/storage/entries.js';
 
-export class OneWorker {
+export class WatchHarness {
   /** Last position of each local log. */
   readonly ends: Version[];
   now = 0;
@@ -34,8 +34,8 @@ export class OneWorker {
     } as unknown as LocalReplicas;
     const clock = { now: () => this.now, wall: () => 0 };
     const defer = (run: () => void) => void this.deferred.push(run);
-    const answers = new ChangeFeedServer(local, clock, defer);
-    const options = { id: 'a', clock, checksum, local, isConnected: () => false, answers, defer };
+    const responses = new ChangeFeedServer(local, clock, defer);
+    const options = { id: 'a', clock, checksum, local, isConnected: () => false, answers: responses, defer };
     this.hub = new WatchHub(options as unknown as ChangeFeedOptions);
   }
 

@@ -1,12 +1,12 @@
 import { expect, it } from '@jest/globals';
 import type { WatchSink } from '../../../node/ports.js';
 import { formatCursor } from '../../../node/cluster/watch/cursor.js';
-import { OneWorker } from './watch-harness.js';
+import { WatchHarness } from './watch-harness.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 
 it('notifies each watcher only once that the log was replaced, even if it resubscribes', () => {
-  const worker = new OneWorker();
+  const worker = new WatchHarness();
   let [gone, live] = [0, 0];
   const begin = () => {
     const sink: WatchSink = {
@@ -31,7 +31,7 @@ it('notifies each watcher only once that the log was replaced, even if it resubs
 });
 
 it('shares positions between identical watches, so that their cursor is encoded once', () => {
-  const worker = new OneWorker();
+  const worker = new WatchHarness();
   const sink: WatchSink = {
     changes: () => true,
     live: () => true,
@@ -48,7 +48,7 @@ it('shares positions between identical watches, so that their cursor is encoded 
 });
 
 it('terminates only the watches that include an unreachable partition', () => {
-  const worker = new OneWorker();
+  const worker = new WatchHarness();
   const ended: string[] = [];
   for (const [name, watched] of Object.entries({ first: [0], second: [1], both: [0, 1] })) {
     const rest = { changes: () => true, live: () => true, gone: () => undefined };
@@ -63,7 +63,7 @@ it('terminates only the watches that include an unreachable partition', () => {
 });
 
 it('reuses the feed across polls, and closes it once polling stops', () => {
-  const worker = new OneWorker();
+  const worker = new WatchHarness();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
   const poll = () => {
     const watch = worker.hub.watch({ ...request, confirmsLazily: true }, sink);
@@ -80,7 +80,7 @@ it('reuses the feed across polls, and closes it once polling stops', () => {
 });
 
 it('stops reading the log while a backlog is waiting for delivery', () => {
-  const worker = new OneWorker();
+  const worker = new WatchHarness();
   let delivered = 0;
   const changes = (batch: readonly unknown[]) => (delivered += batch.length) > 0;
   const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
@@ -100,18 +100,18 @@ it.each([
   [100, 100],
   [1024 * 1024, 2],
 ])('with values of %i bytes, notifies %i watchers per event loop iteration', (valueBytes, perTurn) => {
-  const worker = new OneWorker();
-  let told = 0;
-  const changes = () => (told += 1) > 0;
+  const worker = new WatchHarness();
+  let reported = 0;
+  const changes = () => (reported += 1) > 0;
   const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
   for (let watchers = 0; watchers < 250; watchers += 1) worker.hub.watch(request, sink).start();
   worker.turns(5);
   worker.write('a', valueBytes);
-  for (let turns = 0; told === 0; turns += 1) {
+  for (let turns = 0; reported === 0; turns += 1) {
     expect(turns).toBeLessThan(10);
     worker.turns(1);
   }
-  expect(told).toBe(perTurn);
+  expect(reported).toBe(perTurn);
   worker.turns(200);
-  expect(told).toBe(250);
+  expect(reported).toBe(250);
 });

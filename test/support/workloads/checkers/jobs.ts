@@ -1,5 +1,5 @@
 /** Checks that queues neither lose nor duplicate jobs, and that they respect delays and attempt limits. */
-import { compareVersions, versionText, type Finding } from '../../../simulation/checkers/history.js';
+import { compareVersions, formatVersion, type Finding } from '../../../simulation/checkers/history.js';
 import { driftMax, type History } from '../history.js';
 
 /** Checks that each acknowledged job was finished by a consumer or is still stored, possibly as a dead letter. */
@@ -21,7 +21,7 @@ export function checkClaims({ writes, deliveries }: History): Finding {
     const known = keys.get(value) ?? key;
     if (known !== key) return `job ${value} was stored as both ${known} and ${key}`;
     keys.set(value, key);
-    const claim = `version ${versionText(version)} of job ${key}`;
+    const claim = `version ${formatVersion(version)} of job ${key}`;
     const first = appendedAs.get(value);
     if (first !== undefined && compareVersions(version, first) <= 0)
       return `the claim did not change ${claim}`;

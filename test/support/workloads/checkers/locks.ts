@@ -1,5 +1,5 @@
 /** Checks mutual exclusion and fencing tokens of locks and job claims. */
-import { compareVersions, versionText, type Finding } from '../../../simulation/checkers/history.js';
+import { compareVersions, formatVersion, type Finding } from '../../../simulation/checkers/history.js';
 import { groupByKey, type History, type Hold } from '../history.js';
 
 /**
@@ -12,7 +12,7 @@ export function checkExclusion(history: History): Finding {
     let next: Hold | undefined;
     for (const hold of inOrder.toReversed()) {
       if (next !== undefined) {
-        const [older, newer] = [hold, next].map(({ holder, token }) => `${holder} (${versionText(token)})`);
+        const [older, newer] = [hold, next].map(({ holder, token }) => `${holder} (${formatVersion(token)})`);
         if (compareVersions(hold.token, next.token) === 0)
           return `${older} and ${newer} have the same token for ${key}`;
         if (hold.end > next.start && hold.end > mustStopBy(history, hold, next.start))

@@ -1,6 +1,6 @@
 /** Checks that watches deliver every change of a key once, in order and in time. */
 import type { Version } from '../../../../core/protocol/model/operation.js';
-import { compareVersions, versionText, type Finding } from '../../../simulation/checkers/history.js';
+import { compareVersions, formatVersion, type Finding } from '../../../simulation/checkers/history.js';
 import {
   groupByKey,
   healthyMs,
@@ -34,7 +34,7 @@ export function checkWatchOrder({ watches }: History): Finding {
       if (!key.startsWith(prefix)) return `${watcher} received ${key}, which is not under ${prefix}`;
       const previous = last.get(key);
       if (previous !== undefined && compareVersions(version, previous) <= 0)
-        return `${watcher} received ${versionText(version)} of ${key} after ${versionText(previous)}`;
+        return `${watcher} received ${formatVersion(version)} of ${key} after ${formatVersion(previous)}`;
       last.set(key, version);
     }
   }
@@ -49,7 +49,7 @@ export function checkWatchCompleteness(history: History): Finding {
     for (const [key, events] of groupByKey(session.events)) {
       const skipped = firstSkipped(session, events, changes.get(key) ?? []);
       if (skipped !== undefined)
-        return `${session.watcher} skipped ${versionText(skipped.version)} of ${key} and received a later version`;
+        return `${session.watcher} skipped ${formatVersion(skipped.version)} of ${key} and received a later version`;
     }
   }
   return undefined;
@@ -58,13 +58,13 @@ export function checkWatchCompleteness(history: History): Finding {
 function firstSkipped(session: WatchSession, events: WatchEvent[], changes: Change[]): Change | undefined {
   const [first, last] = [events[0], events.at(-1)];
   if (first === undefined || last === undefined) return undefined;
-  const received = new Set(events.map(({ version }) => versionText(version)));
+  const received = new Set(events.map(({ version }) => formatVersion(version)));
   const baseline = session.initial?.get(first.key) ?? first.version;
   return changes.find(
     ({ version, notBefore }) =>
       (compareVersions(version, baseline) > 0 || notBefore > session.liveAt) &&
       compareVersions(version, last.version) < 0 &&
-      !received.has(versionText(version)),
+      !received.has(formatVersion(version)),
   );
 }
 
@@ -73,7 +73,7 @@ function knownChanges(history: History): Map<string, Change[]> | string {
   const changes = new Map<string, Change>();
   const conflicts: string[] = [];
   const add = (key: string, version: Version, value: string | null, notBefore = -Infinity) => {
-    const name = `${versionText(version)} of ${key}`;
+    const name = `${formatVersion(version)} of ${key}`;
     const known = changes.get(name);
     if (known === undefined) changes.set(name, { key, version, value, notBefore });
     else if (known.value !== value) conflicts.push(`${name} is both ${known.value} and ${value}`);
@@ -118,10 +118,12 @@ export function undelivered({ watches }: History, writes: readonly Write[]): num
 
 /** Yields each write that a session must deliver, with the time of its delivery or Infinity. */
 function* deliveryTimes(session: WatchSession, writes: readonly Write[]): Generator<[Write, number]> {
-  const times = new Map(session.events.map(({ key, version, at }) => [`${versionText(version)} ${key}`, at]));
+  const times = new Map(
+    session.events.map(({ key, version, at }) => [`${formatVersion(version)} ${key}`, at]),
+  );
   for (const write of writes) {
     if (isChange(write) && write.start > session.liveAt && write.key.startsWith(session.prefix))
-      yield [write, times.get(`${versionText(write.version)} ${write.key}`) ?? Infinity];
+      yield [write, times.get(`${formatVersion(write.version)} ${write.key}`) ?? Infinity];
   }
 }
 

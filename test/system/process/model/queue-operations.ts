@@ -2,7 +2,7 @@
 import { applyOnce } from './idempotency.js';
 import { remainderOf, tagOf, type Operation, type Outcome } from './messages.js';
 import { shortSeconds, Version, type Entry, type ReferenceStore } from './reference-store.js';
-import { leaseOver, matches, rowOf } from './writes.js';
+import { ttlExpired, matches, rowOf } from './writes.js';
 
 export const deadLetterInfix = '~dead/';
 
@@ -46,7 +46,7 @@ const claim: Operation = {
     const policy = { queue, maxAttempts: Number(maxAttempts), ...backoff };
     const replay = (first: Outcome): Outcome => {
       const job = store.get(String(first.key));
-      if (job?.hold === undefined || job.version !== first.version) return leaseOver;
+      if (job?.hold === undefined || job.version !== first.version) return ttlExpired;
       job.hold.seconds = Math.max(job.hold.seconds, seconds);
       return first;
     };

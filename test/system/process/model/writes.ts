@@ -9,7 +9,7 @@ export const deleteFields = ['ifMatch', 'ifNoneMatch'];
 export const putFields = [...contentFields, ...conditionFields, 'ttl', 'owner'];
 
 /** The outcome of a retry whose lock or claim has ended. The first attempt was applied. */
-export const leaseOver = { status: 409, applied: 'unknown' };
+export const ttlExpired = { status: 409, applied: 'unknown' };
 
 export function contentOf({ value, valueBase64, contentType }: Content): Content {
   return { value, valueBase64, contentType };
@@ -120,7 +120,7 @@ export function applySingleWrite(store: ReferenceStore, row: Row, idempotencyKey
     if (ttl === undefined || !requiresAbsence(row)) return first;
     // The retry of a lock acquisition renews the lock, or reports that it is lost.
     const current = store.get(key);
-    if (current === undefined || current.version !== first.version) return leaseOver;
+    if (current === undefined || current.version !== first.version) return ttlExpired;
     renew(current, ttl);
     return first;
   };

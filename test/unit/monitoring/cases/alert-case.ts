@@ -13,7 +13,7 @@ export interface Case {
 
 export interface FiringCase extends Case {
   /**
-   * Expected alert labels other than the severity. The labels in `place` are added unless `nowhere` is set.
+   * Expected alert labels other than the severity. The labels in `clusterLabels` are added unless `nowhere` is set.
    */
   labels?: Readonly<Record<string, string>>;
   nowhere?: boolean;
@@ -28,11 +28,11 @@ export interface AlertCases {
 }
 
 /** Labels that identify the test cluster. */
-export const place = { namespace: 'shop', cluster: 'kv' };
+export const clusterLabels = { namespace: 'shop', cluster: 'kv' };
 
 /** Returns the name of a series of the test cluster, including its labels. */
-export function of(metric: string, labels: Readonly<Record<string, string>> = {}): string {
-  const all = Object.entries({ ...place, ...labels }).map(([name, value]) => `${name}="${value}"`);
+export function seriesName(metric: string, labels: Readonly<Record<string, string>> = {}): string {
+  const all = Object.entries({ ...clusterLabels, ...labels }).map(([name, value]) => `${name}="${value}"`);
   return `${metric}{${all.join(',')}}`;
 }
 
@@ -50,11 +50,11 @@ export function growing(step: number, minutes = 120): string {
  * Returns histogram series with one observation per second, of which the fraction `share` is at most `below`
  * and the rest at most `above`.
  */
-export function observed(
+export function histogramSeries(
   histogram: string,
   { below, above, share, labels = {} }: { below: number; above: number; share: number; labels?: object },
 ): Record<string, string> {
-  const bucket = (le: string) => of(`${histogram}_bucket`, { ...labels, le });
+  const bucket = (le: string) => seriesName(`${histogram}_bucket`, { ...labels, le });
   return {
     [bucket(String(below))]: growing(60 * share),
     [bucket(String(above))]: growing(60),

@@ -1,14 +1,17 @@
 /** Test cases for the availability alerts. */
-import { growing, of, steady, type AlertCases } from './alert-case.js';
+import { growing, seriesName, steady, type AlertCases } from './alert-case.js';
 
-const partitions = of('kvorum_cluster_partitions', { state: 'without_quorum', instance: 'kv-operator-1' });
+const partitions = seriesName('kvorum_cluster_partitions', {
+  state: 'without_quorum',
+  instance: 'kv-operator-1',
+});
 const requests = (code: string) =>
-  of('kvorum_requests_total', { instance: 'kv-worker-0', method: 'PUT', code });
+  seriesName('kvorum_requests_total', { instance: 'kv-worker-0', method: 'PUT', code });
 const heartbeat = (instance: string) =>
-  of('kvorum_cluster_worker_heartbeat_age_seconds', { instance, worker: 'kv-worker-2' });
-const started = of('process_start_time_seconds', { component: 'worker', instance: 'kv-worker-1' });
-const peer = of('kvorum_peer_connected', { instance: 'kv-worker-0', peer: 'kv-worker-2' });
-const up = of('up', { component: 'worker', instance: 'kv-worker-3', job: 'kvorum' });
+  seriesName('kvorum_cluster_worker_heartbeat_age_seconds', { instance, worker: 'kv-worker-2' });
+const started = seriesName('process_start_time_seconds', { component: 'worker', instance: 'kv-worker-1' });
+const peer = seriesName('kvorum_peer_connected', { instance: 'kv-worker-0', peer: 'kv-worker-2' });
+const up = seriesName('up', { component: 'worker', instance: 'kv-worker-3', job: 'kvorum' });
 
 export const availabilityCases: Record<string, AlertCases> = {
   KvorumQuorumLost: {

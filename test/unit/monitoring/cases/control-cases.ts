@@ -1,25 +1,26 @@
 /** Test cases for the controller and operator alerts. */
-import { growing, observed, of, steady, type AlertCases } from './alert-case.js';
+import { growing, histogramSeries, seriesName, steady, type AlertCases } from './alert-case.js';
 
 const controller = { instance: 'kv-operator-0' };
 const other = { instance: 'kv-operator-1' };
-const primaries = (instance: string) => of('kvorum_primaries', { instance });
-const leader = (labels: { instance: string }) => of('kvorum_controller_leader', labels);
-const halted = of('kvorum_controller_halted', controller);
-const lost = of('kvorum_controller_workers_declared_dead_total', controller);
-const failed = of('kvorum_controller_reconfigurations_total', {
+const primaries = (instance: string) => seriesName('kvorum_primaries', { instance });
+const leader = (labels: { instance: string }) => seriesName('kvorum_controller_leader', labels);
+const halted = seriesName('kvorum_controller_halted', controller);
+const lost = seriesName('kvorum_controller_workers_declared_dead_total', controller);
+const failed = seriesName('kvorum_controller_reconfigurations_total', {
   kind: 'move',
   result: 'failed',
   ...controller,
 });
-const known = of('kvorum_ring_version', { component: 'worker', instance: 'kv-worker-0' });
-const newest = of('kvorum_cluster_ring_version', controller);
-const unanswered = of('kvorum_controller_ring_writes_total', { result: 'unknown', ...controller });
-const conflicts = of('kvorum_controller_ring_writes_total', { result: 'conflict', ...controller });
-const passes = (result: string) => of('kvorum_controller_reconciles_total', { result, ...controller });
+const known = seriesName('kvorum_ring_version', { component: 'worker', instance: 'kv-worker-0' });
+const latest = seriesName('kvorum_cluster_ring_version', controller);
+const unknownWrites = seriesName('kvorum_controller_ring_writes_total', { result: 'unknown', ...controller });
+const conflicts = seriesName('kvorum_controller_ring_writes_total', { result: 'conflict', ...controller });
+const passes = (result: string) =>
+  seriesName('kvorum_controller_reconciles_total', { result, ...controller });
 const calls = (result: string) =>
-  of('kvorum_controller_api_requests_total', { method: 'GET', result, ...controller });
-const build = (instance: string, version: string) => of('kvorum_build_info', { instance, version });
+  seriesName('kvorum_controller_api_requests_total', { method: 'GET', result, ...controller });
+const build = (instance: string, version: string) => seriesName('kvorum_build_info', { instance, version });
 
 export const controlCases: Record<string, AlertCases> = {
   KvorumControllerDown: {
@@ -75,7 +76,7 @@ export const controlCases: Record<string, AlertCases> = {
   },
   KvorumFailoverSlow: {
     fires: {
-      series: observed('kvorum_controller_failover_duration_seconds', {
+      series: histogramSeries('kvorum_controller_failover_duration_seconds', {
         below: 10,
         above: 20,
         share: 0,
@@ -86,7 +87,7 @@ export const controlCases: Record<string, AlertCases> = {
       description: 'The p90 failover duration over the last 30 minutes is 19s.',
     },
     silent: {
-      series: observed('kvorum_controller_failover_duration_seconds', {
+      series: histogramSeries('kvorum_controller_failover_duration_seconds', {
         below: 10,
         above: 20,
         share: 0.95,
@@ -106,24 +107,24 @@ export const controlCases: Record<string, AlertCases> = {
   },
   KvorumRingStale: {
     fires: {
-      series: { [known]: steady(40), [newest]: '40 41+0x20' },
+      series: { [known]: steady(40), [latest]: '40 41+0x20' },
       at: '9m',
       labels: { component: 'worker', instance: 'kv-worker-0' },
       summary: 'kv-worker-0 in shop/kv has a stale ring',
       description: 'The worker has ring version 40, which was superseded more than 2 minutes ago.',
     },
     // Constantly one minute behind, as during a large rebalance.
-    silent: { series: { [known]: '39+1x30', [newest]: '40+1x30' }, at: '20m' },
+    silent: { series: { [known]: '39+1x30', [latest]: '40+1x30' }, at: '20m' },
   },
   KvorumRingStoreFailing: {
     fires: {
-      series: { [unanswered]: growing(1), [conflicts]: growing(9) },
+      series: { [unknownWrites]: growing(1), [conflicts]: growing(9) },
       at: '11m',
       summary: 'The controller of shop/kv cannot write the ring',
       description:
         '5 ring writes had an unknown outcome in the last 5 minutes. Failover requires a ring write.',
     },
-    silent: { series: { [unanswered]: '0 1+0x30', [conflicts]: growing(9) }, at: '11m' },
+    silent: { series: { [unknownWrites]: '0 1+0x30', [conflicts]: growing(9) }, at: '11m' },
   },
   KvorumReconcileFailing: {
     fires: {

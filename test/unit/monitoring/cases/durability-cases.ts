@@ -1,19 +1,19 @@
 /** Test cases for the durability and backup alerts. */
-import { growing, of, steady, type AlertCases } from './alert-case.js';
+import { growing, seriesName, steady, type AlertCases } from './alert-case.js';
 
 const controller = { instance: 'kv-operator-0' };
 const worker = { instance: 'kv-worker-0' };
-const partitions = of('kvorum_cluster_partitions', { state: 'under_replicated', ...controller });
-const fewCopies = of('kvorum_cluster_partitions_low_replication_factor', controller);
-const missing = of('kvorum_cluster_replicas_missing', controller);
-const misplaced = of('kvorum_cluster_replicas_misplaced', controller);
-const copied = of('kvorum_snapshot_transfer_bytes_total', { direction: 'received', ...worker });
-const caughtUp = of('kvorum_catch_up_bytes_total', { direction: 'received', ...worker });
-const lag = of('kvorum_slowest_replica_lag_seconds', worker);
-const found = of('kvorum_scrub_corruptions_total', worker);
-const corrupt = of('kvorum_cluster_corrupt_replicas', controller);
-const started = of('process_start_time_seconds', { component: 'worker', ...worker });
-const looked = of('kvorum_scrub_last_pass_timestamp_seconds', { component: 'worker', ...worker });
+const partitions = seriesName('kvorum_cluster_partitions', { state: 'under_replicated', ...controller });
+const fewCopies = seriesName('kvorum_cluster_partitions_low_replication_factor', controller);
+const missing = seriesName('kvorum_cluster_replicas_missing', controller);
+const misplaced = seriesName('kvorum_cluster_replicas_misplaced', controller);
+const copied = seriesName('kvorum_snapshot_transfer_bytes_total', { direction: 'received', ...worker });
+const caughtUp = seriesName('kvorum_catch_up_bytes_total', { direction: 'received', ...worker });
+const lag = seriesName('kvorum_slowest_replica_lag_seconds', worker);
+const found = seriesName('kvorum_scrub_corruptions_total', worker);
+const corrupt = seriesName('kvorum_cluster_corrupt_replicas', controller);
+const started = seriesName('process_start_time_seconds', { component: 'worker', ...worker });
+const lastScrub = seriesName('kvorum_scrub_last_pass_timestamp_seconds', { component: 'worker', ...worker });
 
 export const durabilityCases: Record<string, AlertCases> = {
   KvorumUnderReplicated: {
@@ -96,7 +96,9 @@ export const durabilityCases: Record<string, AlertCases> = {
   },
   KvorumQuarantinedDataNeedsReview: {
     fires: {
-      series: { [of('kvorum_quarantined_bytes', { kind: 'retained', ...worker })]: steady(2_097_152) },
+      series: {
+        [seriesName('kvorum_quarantined_bytes', { kind: 'retained', ...worker })]: steady(2_097_152),
+      },
       at: '1m',
       labels: { kind: 'retained', ...worker },
       summary: 'Quarantined data on kv-worker-0 in shop/kv needs review',
@@ -106,15 +108,15 @@ export const durabilityCases: Record<string, AlertCases> = {
     },
     silent: {
       series: {
-        [of('kvorum_quarantined_bytes', { kind: 'retained', ...worker })]: steady(0),
-        [of('kvorum_quarantined_bytes', { kind: 'reclaimable', ...worker })]: steady(2_097_152),
+        [seriesName('kvorum_quarantined_bytes', { kind: 'retained', ...worker })]: steady(0),
+        [seriesName('kvorum_quarantined_bytes', { kind: 'reclaimable', ...worker })]: steady(2_097_152),
       },
       at: '1m',
     },
   },
   KvorumScrubOverdue: {
     fires: {
-      series: { [started]: `${-15 * 86_400}+0x120`, [looked]: `${-15 * 86_400}+0x120` },
+      series: { [started]: `${-15 * 86_400}+0x120`, [lastScrub]: `${-15 * 86_400}+0x120` },
       at: '61m',
       labels: { component: 'worker', ...worker },
       summary: 'The scrub of kv-worker-0 in shop/kv is overdue',
@@ -122,35 +124,38 @@ export const durabilityCases: Record<string, AlertCases> = {
         'The worker has been running for 15d 1h 1m 0s and has not completed a scrub in the last 14 days.',
     },
     silent: {
-      series: { [started]: `${-15 * 86_400}+0x120`, [looked]: `${-13 * 86_400}+0x120` },
+      series: { [started]: `${-15 * 86_400}+0x120`, [lastScrub]: `${-13 * 86_400}+0x120` },
       at: '61m',
     },
   },
   KvorumBackupOverdue: {
     fires: {
-      series: { [of('kvorum_backup_overdue_seconds')]: '0+0x10 60+60x100' },
+      series: { [seriesName('kvorum_backup_overdue_seconds')]: '0+0x10 60+60x100' },
       at: '20m',
       summary: 'The backup of shop/kv is overdue',
       description: 'The next successful backup is overdue by 10m 0s.',
     },
-    silent: { series: { [of('kvorum_backup_overdue_seconds')]: '60 120 0+0x100' }, at: '20m' },
+    silent: { series: { [seriesName('kvorum_backup_overdue_seconds')]: '60 120 0+0x100' }, at: '20m' },
   },
   KvorumBackupUntested: {
     fires: {
-      series: { [of('kvorum_backup_test_restore_overdue_seconds')]: '0+0x10 60+60x100' },
+      series: { [seriesName('kvorum_backup_test_restore_overdue_seconds')]: '0+0x10 60+60x100' },
       at: '20m',
       summary: 'The test restore of shop/kv is overdue',
       description:
         'A successful test restore is overdue by 10m 0s. See the status of the KvorumBackupSchedule for ' +
         'the reason.',
     },
-    silent: { series: { [of('kvorum_backup_test_restore_overdue_seconds')]: '60 120 0+0x100' }, at: '20m' },
+    silent: {
+      series: { [seriesName('kvorum_backup_test_restore_overdue_seconds')]: '60 120 0+0x100' },
+      at: '20m',
+    },
   },
   KvorumLogArchiveLagging: {
     fires: {
       series: {
-        [of('kvorum_log_archive_lag_seconds')]: '30 60+60x20',
-        [of('kvorum_backup_recovery_point_objective_seconds')]: '60+0x21',
+        [seriesName('kvorum_log_archive_lag_seconds')]: '30 60+60x20',
+        [seriesName('kvorum_backup_recovery_point_objective_seconds')]: '60+0x21',
       },
       at: '4m',
       summary: 'shop/kv is missing its recovery point objective',
@@ -158,21 +163,21 @@ export const durabilityCases: Record<string, AlertCases> = {
     },
     silent: {
       series: {
-        [of('kvorum_log_archive_lag_seconds')]: '0+60x30',
-        [of('kvorum_backup_recovery_point_objective_seconds')]: '3600+0x30',
+        [seriesName('kvorum_log_archive_lag_seconds')]: '0+60x30',
+        [seriesName('kvorum_backup_recovery_point_objective_seconds')]: '3600+0x30',
       },
       at: '20m',
     },
   },
   KvorumBackupFailed: {
     fires: {
-      series: { [of('kvorum_backup_last_failed')]: '0 0 1 1' },
+      series: { [seriesName('kvorum_backup_last_failed')]: '0 0 1 1' },
       at: '3m',
       summary: 'The last backup of shop/kv failed',
       description:
         'See the controller log and the list of backups for the reason. The next backup starts from the ' +
         'beginning.',
     },
-    silent: { series: { [of('kvorum_backup_last_failed')]: '1 1 0 0' }, at: '3m' },
+    silent: { series: { [seriesName('kvorum_backup_last_failed')]: '1 1 0 0' }, at: '3m' },
   },
 };

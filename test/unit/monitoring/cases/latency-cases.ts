@@ -1,16 +1,16 @@
 /** Test cases for the latency alerts. */
-import { growing, observed, of, steady, type AlertCases } from './alert-case.js';
+import { growing, histogramSeries, seriesName, steady, type AlertCases } from './alert-case.js';
 
 const worker = { instance: 'kv-worker-0' };
-const applyLag = of('kvorum_apply_lag_entries', worker);
-const file = (name: string) => of('kvorum_store_file_bytes', { file: name, ...worker });
-const overloaded = of('kvorum_requests_overloaded_total', worker);
-const jumps = of('kvorum_clock_jumps_total', worker);
+const applyLag = seriesName('kvorum_apply_lag_entries', worker);
+const file = (name: string) => seriesName('kvorum_store_file_bytes', { file: name, ...worker });
+const overloaded = seriesName('kvorum_requests_overloaded_total', worker);
+const jumps = seriesName('kvorum_clock_jumps_total', worker);
 
 export const latencyCases: Record<string, AlertCases> = {
   KvorumHighWriteLatency: {
     fires: {
-      series: observed('kvorum_quorum_write_duration_seconds', {
+      series: histogramSeries('kvorum_quorum_write_duration_seconds', {
         below: 0.5,
         above: 1,
         share: 0.98,
@@ -21,7 +21,7 @@ export const latencyCases: Record<string, AlertCases> = {
       description: 'The p99 time until a write is durable on a quorum is 750ms.',
     },
     silent: {
-      series: observed('kvorum_quorum_write_duration_seconds', {
+      series: histogramSeries('kvorum_quorum_write_duration_seconds', {
         below: 0.5,
         above: 1,
         share: 0.995,
@@ -32,7 +32,7 @@ export const latencyCases: Record<string, AlertCases> = {
   },
   KvorumSlowDisk: {
     fires: {
-      series: observed('kvorum_log_fsync_duration_seconds', {
+      series: histogramSeries('kvorum_log_fsync_duration_seconds', {
         below: 0.1,
         above: 0.2,
         share: 0.98,
@@ -44,7 +44,7 @@ export const latencyCases: Record<string, AlertCases> = {
       description: 'The p99 log commit latency, including fsync, is 150ms.',
     },
     silent: {
-      series: observed('kvorum_log_fsync_duration_seconds', {
+      series: histogramSeries('kvorum_log_fsync_duration_seconds', {
         below: 0.1,
         above: 0.2,
         share: 0.995,
@@ -87,7 +87,7 @@ export const latencyCases: Record<string, AlertCases> = {
   },
   KvorumEventLoopLagging: {
     fires: {
-      series: observed('kvorum_event_loop_delay_seconds', {
+      series: histogramSeries('kvorum_event_loop_delay_seconds', {
         below: 0.2,
         above: 0.5,
         share: 0.98,
@@ -99,7 +99,7 @@ export const latencyCases: Record<string, AlertCases> = {
       description: 'The p99 event loop delay is 350ms. A pause of 1.5 s can trigger a failover.',
     },
     silent: {
-      series: observed('kvorum_event_loop_delay_seconds', {
+      series: histogramSeries('kvorum_event_loop_delay_seconds', {
         below: 0.2,
         above: 0.5,
         share: 0.995,

@@ -1,14 +1,14 @@
 /** Test cases for the resource alerts: disks, certificates, configuration and file descriptors. */
-import { of, steady, type AlertCases } from './alert-case.js';
+import { seriesName, steady, type AlertCases } from './alert-case.js';
 
 const worker = { instance: 'kv-worker-0' };
-const full = of('kvorum_disk_full', worker);
-const free = of('kvorum_disk_free_bytes', worker);
-const size = of('kvorum_disk_size_bytes', worker);
-const open = of('process_open_fds', worker);
-const certificate = of('kvorum_certificate_expiration_timestamp_seconds', worker);
-const rejected = of('kvorum_configuration_rejected', { ...worker, kind: 'certificate' });
-const most = of('process_max_fds', worker);
+const full = seriesName('kvorum_disk_full', worker);
+const free = seriesName('kvorum_disk_free_bytes', worker);
+const size = seriesName('kvorum_disk_size_bytes', worker);
+const open = seriesName('process_open_fds', worker);
+const certificate = seriesName('kvorum_certificate_expiration_timestamp_seconds', worker);
+const rejected = seriesName('kvorum_configuration_rejected', { ...worker, kind: 'certificate' });
+const most = seriesName('process_max_fds', worker);
 
 export const resourceCases: Record<string, AlertCases> = {
   KvorumDiskFull: {
