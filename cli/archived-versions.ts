@@ -61,17 +61,10 @@ export async function* archivedVersions(
   } catch (cause) {
     const errorOptions = { code: 'archive-unreadable', applied: 'nothing', cause } as const;
     throw new UnavailableError(
-      `The log in ${target} could not be read: ${(cause as Error).message}`,
+      `Cannot read the log archive in ${target}: ${(cause as Error).message}`,
       errorOptions,
     );
   }
-}
-
-/** Returns whether `version` precedes `other`, comparing epochs and then sequence numbers. */
-export function isOlderVersion(version: string, other: string): boolean {
-  const [epoch = 0, seq = 0] = version.split('-').map(Number);
-  const [otherEpoch = 0, otherSeq = 0] = other.split('-').map(Number);
-  return epoch < otherEpoch || (epoch === otherEpoch && seq < otherSeq);
 }
 
 /** Restores an archived version with a conditional write, which fails if the key is modified concurrently. */

@@ -6,7 +6,7 @@ import { printNotice } from './output.js';
 import { createProgram } from './root-command.js';
 import { isDefaultCluster } from './connection/connection-options.js';
 
-const hint = 'kvorum start starts a store on this machine; --endpoint or KVORUM_URL names another';
+const hint = 'run `kvorum start` to start a local cluster, or set --endpoint or KVORUM_URL';
 
 export async function runCommandLine(): Promise<never> {
   // Node.js would exit with code 1, which this CLI reserves for a negative result.

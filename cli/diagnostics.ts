@@ -2,9 +2,9 @@
 
 /** A diagnosed problem: what is failing, what recovery is waiting for, and a suggested command. */
 export interface Diagnostic {
-  fails: string;
-  awaits: string;
-  next: string;
+  problem: string;
+  waitingFor: string;
+  nextStep: string;
 }
 
 export interface WorkerStatus {
@@ -63,31 +63,35 @@ export function isClusterAvailable({ partitions }: StatusResponse): boolean {
 export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   const { partitions, workers, phase } = status;
   const down = workers.filter(({ state }) => downStates.has(state)).map(({ id }) => id);
-  const awaits =
-    status.waitingFor ?? (down.length > 0 ? `${down.join(', ')} to return` : 'what the controller knows');
-  const next = down[0] === undefined ? 'kvorum status' : logCommand(down[0]);
+  const waitingFor =
+    status.waitingFor ?? (down.length > 0 ? `${down.join(', ')} to return` : 'an update from the controller');
+  const nextStep = down[0] === undefined ? 'kvorum status' : logCommand(down[0]);
   const findings: Diagnostic[] = [];
   if (partitions.total === 0) {
-    findings.push({ fails: `no key can be used yet: the store is ${phase}`, awaits, next });
+    findings.push({ problem: `no keys are available yet: the cluster is ${phase}`, waitingFor, nextStep });
   } else if (partitions.withoutQuorum > 0) {
-    const fails = `${partitions.withoutQuorum} of ${partitions.total} partitions can be neither read nor written`;
-    findings.push({ fails, awaits, next });
+    const problem = `${partitions.withoutQuorum} of ${partitions.total} partitions have no quorum and are unavailable`;
+    findings.push({ problem, waitingFor, nextStep });
   } else if (partitions.underReplicated > (partitions.settling ?? 0)) {
-    const fails = `${partitions.underReplicated} of ${partitions.total} partitions lack a copy; all can be used`;
-    findings.push({ fails, awaits, next });
+    const problem = `${partitions.underReplicated} of ${partitions.total} partitions are under-replicated; all keys are available`;
+    findings.push({ problem, waitingFor, nextStep });
   } else if (partitions.lowReplicationFactor > 0) {
     findings.push({
-      fails: `${partitions.lowReplicationFactor} of ${partitions.total} partitions have fewer than three copies, and no more are asked for`,
-      awaits: 'three workers, and a replication factor of three',
-      next: isLocalProcess(workers[0]?.id)
-        ? 'kvorum start --workers 3 --replication-factor 0    # once it is stopped'
+      problem: `${partitions.lowReplicationFactor} of ${partitions.total} partitions are configured with fewer than three replicas`,
+      waitingFor: 'three workers and a replication factor of 3',
+      nextStep: isLocalProcess(workers[0]?.id)
+        ? 'kvorum start --workers 3 --replication-factor 0    # after stopping the cluster'
         : 'kubectl get kvorumclusters -o yaml',
     });
   }
   const full = workers.filter(({ diskFull }) => diskFull === true).map(({ id }) => id);
   if (full[0] !== undefined) {
-    const fails = `no room on the disk of ${full.join(', ')}: deleting goes on, writing does not`;
-    findings.push({ fails, awaits: 'room', next: isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]) });
+    const problem = `disk full on ${full.join(', ')}: writes are rejected, but deletes still work`;
+    findings.push({
+      problem,
+      waitingFor: 'free disk space',
+      nextStep: isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]),
+    });
   }
   return [...findings, ...diagnoseRejections(status)];
 }
@@ -99,9 +103,9 @@ function diagnoseRejections({ rejectedConfiguration: all = [] }: StatusResponse)
     const workers = all.filter((other) => other.kind === kind).map((other) => other.worker);
     const what = kind.replaceAll('_', ' ');
     return {
-      fails: `${what} rejected by ${workers.join(', ')}${reason === undefined ? '' : `: ${reason}`}`,
-      awaits: `a corrected ${what}`,
-      next: isLocalProcess(worker) ? logCommand(worker) : `kubectl logs ${worker}`,
+      problem: `${what} rejected by ${workers.join(', ')}${reason === undefined ? '' : `: ${reason}`}`,
+      waitingFor: `a corrected ${what}`,
+      nextStep: isLocalProcess(worker) ? logCommand(worker) : `kubectl logs ${worker}`,
     };
   });
 }
@@ -112,15 +116,15 @@ export function diagnoseBackups(
   { workers }: StatusResponse,
 ): Diagnostic[] {
   if (backup?.state !== 'late' && backup?.state !== 'failed') return [];
-  const next = isLocalProcess(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
-  return [{ fails: `backups: ${backup.message}`, awaits: 'another good backup', next }];
+  const nextStep = isLocalProcess(workers[0]?.id) ? 'kvorum backup' : 'kubectl get kvorumbackups';
+  return [{ problem: `backups: ${backup.message}`, waitingFor: 'a successful backup', nextStep }];
 }
 
 export function controllerUnreachableDiagnostic(url: string): Diagnostic {
   return {
-    fails: `the controller does not answer at ${url}: keys are served, but after a loss nobody would act`,
-    awaits: 'its return',
-    next: logCommand('controller'),
+    problem: `the controller is unreachable at ${url}: keys are still served, but failover is not possible`,
+    waitingFor: 'the controller to return',
+    nextStep: logCommand('controller'),
   };
 }
 
@@ -134,13 +138,15 @@ export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
   const [first] = down;
   if (first === undefined) {
     if (view.toleratesReplicaLoss) return [];
-    const fails = 'one more loss, and the key could not be written';
-    return [{ fails, awaits: 'more copies', next: 'kvorum status' }];
+    const problem = 'the key becomes unavailable if one replica fails';
+    return [{ problem, waitingFor: 'more replicas', nextStep: 'kvorum status' }];
   }
-  const fails = isWritable(view)
-    ? `${down.join(', ')} cannot be reached; the key can be used${view.toleratesReplicaLoss ? '' : ', until one more is lost'}`
-    : `the key can be neither read nor written: ${view.quorum} of its ${view.voters.length} copies are needed`;
-  return [{ fails, awaits: `${down.join(', ')} to return, or to be replaced`, next: logCommand(first) }];
+  const problem = isWritable(view)
+    ? `${down.join(', ')} unreachable; the key is available${view.toleratesReplicaLoss ? '' : ', but cannot tolerate another failure'}`
+    : `the key is unavailable: a quorum requires ${view.quorum} of its ${view.voters.length} replicas`;
+  return [
+    { problem, waitingFor: `${down.join(', ')} to return or to be replaced`, nextStep: logCommand(first) },
+  ];
 }
 
 /** Returns a command that shows why a process is down. */

@@ -43,12 +43,15 @@ export class DirectoryMirror {
       const marker = path.join(root, markerName);
       if (names.length > 0) {
         const owner = names.includes(markerName) ? await readFile(marker, 'utf8') : undefined;
-        if (owner !== prefix) throw new UsageError(`${root} has other files in it, which would be deleted`);
+        if (owner !== prefix)
+          throw new UsageError(
+            `${root} contains other files, which would be deleted; use an empty directory`,
+          );
       }
       await writeFile(marker, prefix);
     } catch (error) {
       if (error instanceof UsageError) throw error;
-      throw new UsageError(`${root} cannot be used: ${(error as Error).message}`, { cause: error });
+      throw new UsageError(`cannot use directory ${root}: ${(error as Error).message}`, { cause: error });
     }
     return new DirectoryMirror(path.resolve(root), prefix);
   }

@@ -14,7 +14,7 @@ export async function* readInput(name: string): AsyncGenerator<Uint8Array, void,
   try {
     yield* (name === '-' ? process.stdin : createReadStream(name)) as AsyncIterable<Uint8Array>;
   } catch (error) {
-    throw new UsageError(`${name} cannot be read: ${(error as Error).message}`, { cause: error });
+    throw new UsageError(`cannot read ${name}: ${(error as Error).message}`, { cause: error });
   }
 }
 

@@ -49,7 +49,7 @@ export function printNotice(text: string): void {
 /** Runs `operation`, and prints a notice to a terminal if it has not finished after two seconds. */
 export async function withSlowNotice<Result>(operation: () => Promise<Result>): Promise<Result> {
   const notify = () => {
-    if (process.stderr.isTTY) printNotice('no answer yet, still trying (--timeout)');
+    if (process.stderr.isTTY) printNotice('no response yet; retrying until --timeout expires');
   };
   const timer = setTimeout(notify, slowNoticeMs);
   try {

@@ -73,7 +73,7 @@ export async function runCommand(
     });
     if (child.pid === undefined) {
       const [error] = (await once(child, 'error')) as [Error];
-      throw new UsageError(`${program} cannot be run: ${error.message}`);
+      throw new UsageError(`cannot run ${program}: ${error.message}`);
     }
     const processes = new CommandProcesses({ pid: child.pid, marker, parentPid: process.pid });
     supervisor = new Supervisor(processes, lease);

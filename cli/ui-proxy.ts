@@ -86,7 +86,7 @@ export class UiProxy {
     if (rejection !== '') sendProblem(response, 403, rejection);
     else if (target.startsWith('/open/')) this.signIn(target.slice('/open/'.length), response);
     else if (this.isSignedIn(request)) await this.serve(target.replace(/[?#].*/, ''), request, response);
-    else sendProblem(response, 403, 'Open the address that `kvorum ui` has written.');
+    else sendProblem(response, 403, 'Open the URL that `kvorum ui` printed.');
   }
 
   private isSignedIn({ headers }: IncomingMessage): boolean {
@@ -112,7 +112,7 @@ export class UiProxy {
   private signIn(secret: string, response: ServerResponse): void {
     const isSingle = secretsEqual(secret, this.singleUseLink);
     if (!isSingle && !secretsEqual(secret, this.link)) {
-      sendProblem(response, 403, 'This address was used already.');
+      sendProblem(response, 403, 'This sign-in URL is invalid or has already been used.');
       return;
     }
     if (isSingle) this.singleUseLink = newSecret();
@@ -155,7 +155,7 @@ export class UiProxy {
   ): Promise<void> {
     const body = await readBody(request);
     if (body === null) {
-      sendProblem(response, 413, 'This is larger than any value.');
+      sendProblem(response, 413, 'The request body is too large.');
       return;
     }
     const disconnect = new AbortController();
@@ -179,7 +179,7 @@ export class UiProxy {
       else await pipeline(Readable.fromWeb(upstream.body), response);
       return;
     }
-    sendProblem(response, 503, 'Nothing of the store answers.');
+    sendProblem(response, 503, 'The cluster is unreachable.');
   }
 }
 

@@ -13,7 +13,7 @@ const binaryType = 'application/octet-stream';
 
 export async function readValue(source: string | undefined): Promise<Value> {
   if (source === undefined && !isStdinRedirected()) {
-    throw new UsageError(`no value: give it as VALUE ('' is the empty one), - for stdin, or @FILE`);
+    throw new UsageError(`missing value: pass VALUE ('' for an empty value), - for stdin, or @FILE`);
   }
   if (source === undefined || source === '-') {
     return { bytes: await readAll(process.stdin, 'stdin'), contentType: binaryType };
@@ -32,7 +32,7 @@ export async function readValue(source: string | undefined): Promise<Value> {
 export function validateArgumentText(argument: string): string {
   if (!argument.includes('\ufffd')) return argument;
   throw new UsageError(
-    `${JSON.stringify(argument)} is not UTF-8: keys must be, and other values come by - or @FILE`,
+    `${JSON.stringify(argument)} is not valid UTF-8; keys must be UTF-8, and binary values must be passed with - or @FILE`,
   );
 }
 
@@ -54,8 +54,8 @@ async function readAll(stream: AsyncIterable<unknown>, name: string): Promise<Ui
       if (length > maxValueBytes) break;
     }
   } catch (error) {
-    throw new UsageError(`${name} cannot be read: ${(error as Error).message}`, { cause: error });
+    throw new UsageError(`cannot read ${name}: ${(error as Error).message}`, { cause: error });
   }
-  if (length > maxValueBytes) throw new UsageError(`${name} is longer than any store takes`);
+  if (length > maxValueBytes) throw new UsageError(`${name} exceeds the maximum value size of 16 MiB`);
   return Buffer.concat(chunks);
 }

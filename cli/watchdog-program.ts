@@ -1,4 +1,4 @@
-/** The watchdog process (see `watchdog.ts`). It reads orders from stdin, which closes when the CLI exits. */
+/** The watchdog process (see `watchdog.ts`). It reads instructions from stdin, which closes when the CLI exits. */
 import { createInterface } from 'node:readline';
 import { CommandProcesses } from './command-processes.js';
 import { maxGraceMs, monotonicMs, type WatchdogCommand } from './watchdog.js';

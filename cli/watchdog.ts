@@ -28,7 +28,7 @@ export function monotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n);
 }
 
-/** Sends an order to the watchdog. The first call starts it, and it exits when this process does. */
+/** Sends an instruction to the watchdog. The first call starts it, and it exits when this process does. */
 export function sendToWatchdog(instruction: WatchdogCommand | null): void {
   input ??= startWatchdog();
   input.write(`${JSON.stringify(instruction)}\n`);

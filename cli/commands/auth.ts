@@ -23,7 +23,7 @@ async function printIdentity(options: ConnectionOptions): Promise<CommandOutcome
   if (options.output === 'json') await writeJson(identity);
   else {
     const rules = identity.rules.map(
-      ({ keys, verbs }) => `  ${verbs.join(', ')}: ${keys.join(' ') || 'the store'}\n`,
+      ({ keys, verbs }) => `  ${verbs.join(', ')}: ${keys.join(' ') || '(cluster-wide)'}\n`,
     );
     await writeData(`${identity.subject}\n${rules.join('')}`);
   }

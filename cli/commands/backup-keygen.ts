@@ -14,7 +14,9 @@ async function printNewKeyPair({ output }: ConnectionOptions): Promise<CommandOu
     return 'done';
   }
   await writeData(`# public key: ${pair.recipient}\n${pair.identity}\n`);
-  printNotice(`encrypt backups to the public key, and keep the other away from the store: ${pair.recipient}`);
+  printNotice(
+    `store the private key outside the cluster, and encrypt backups to this public key: ${pair.recipient}`,
+  );
   return 'done';
 }
 

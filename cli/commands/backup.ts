@@ -47,10 +47,12 @@ const testProgram = path.resolve(import.meta.dirname, '../local/test-restore.js'
 
 async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   if (options.kubeCluster !== undefined)
-    throw new UsageError('in Kubernetes a KvorumBackup makes one: kubectl explain kvorumbackup.spec');
+    throw new UsageError(
+      'on Kubernetes, create a KvorumBackup instead; see kubectl explain kvorumbackup.spec',
+    );
   const controller = await findController(options);
   if (controller === null)
-    throw new UsageError('the workers do not say where the controller is: --controller does');
+    throw new UsageError('cannot determine the controller URL from the workers; specify --controller');
   const started = await startBackup(controller, options);
   const completed = await waitForBackup(controller, started);
   const { id, phase, reason, recoveryPointMs, bytes } = completed;
@@ -58,13 +60,15 @@ async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   else if (phase !== 'Failed') await writeData(`${id}\n`);
   if (phase === 'Completed') {
     printNotice(
-      `good: the store as it was at ${new Date(recoveryPointMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
+      `backup completed: recovery point ${new Date(recoveryPointMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
     );
-    if (options.to !== undefined) printNotice(`to see that it can be read: kvorum verify ${options.to}`);
+    if (options.to !== undefined) printNotice(`to verify it, run: kvorum verify ${options.to}`);
     return 'done';
   }
   printNotice(
-    phase === 'Partial' ? `partial, restored only where it is named: ${reason}` : `failed: ${reason}`,
+    phase === 'Partial'
+      ? `partial backup, restorable only with --backup: ${reason}`
+      : `backup failed: ${reason}`,
   );
   return phase === 'Partial' ? 'no' : 'notApplied';
 }
@@ -88,10 +92,12 @@ async function startBackup(controller: string, options: BackupCommandOptions): P
   const credentials = credentialsFor(controller, options);
   if (to === undefined) return requestController<BackupProgress>(controller + backupsPath, {}, credentials);
   if (/^\w+:\/\//.test(to))
-    throw new UsageError('--to takes a folder; others are set by start --backup-target');
+    throw new UsageError(
+      '--to must be a directory; configure other targets with `kvorum start --backup-target`',
+    );
   const directory = path.resolve(to);
   const proof = await createWriteAccessProof(directory).catch((error: unknown) => {
-    throw new UsageError(`${directory} cannot be written to: ${(error as Error).message}`, { cause: error });
+    throw new UsageError(`cannot write to ${directory}: ${(error as Error).message}`, { cause: error });
   });
   try {
     return await requestController<BackupProgress>(
@@ -158,15 +164,13 @@ async function requestController<Answer>(url: string, body?: object, credentials
   } catch (cause) {
     const errorOptions = { code: 'no-response', applied: 'nothing', cause } as const;
     throw new UnavailableError(
-      `No controller answers at ${url}: --controller says where it is`,
+      `Cannot reach the controller at ${url}; specify its URL with --controller`,
       errorOptions,
     );
   }
   if (response.ok) return parsed as Answer;
-  const { code = 'unexpected-response', detail = 'This is no answer of a controller.' } = parsed as Record<
-    string,
-    string
-  >;
+  const { code = 'unexpected-response', detail = 'The response is not from a Kvorum controller.' } =
+    parsed as Record<string, string>;
   const errorClass = [401, 403].includes(response.status)
     ? AccessError
     : response.status === 503
@@ -241,10 +245,10 @@ function describeVerified({
   const encryptedNote = '; all hashes match, but decryption was not tested because no private key was given';
   const contents = keys === null ? size + encryptedNote : `${keys} keys in ${size}`;
   if (outcome === 'good')
-    return `${id} is whole${hasLog ? ', and so is the log' : ''}: the store at ${at ?? ''}, ${contents}`;
+    return `${id} is valid${hasLog ? ', including the log archive' : ''}: recovery point ${at ?? ''}, ${contents}`;
   const missing =
     missingPartitions.length === 0 ? '' : `; partitions missing: ${missingPartitions.join(' ')}`;
-  return `${id} is partial, it shows no one instant: ${contents}${missing}`;
+  return `${id} is partial, with no consistent recovery point: ${contents}${missing}`;
 }
 
 /** Restores the selected recovery point into a temporary cluster, and returns the exit code of the test. */

@@ -41,7 +41,7 @@ async function completionScript(program: Command, shell: string): Promise<string
   const caseBranches = [...cases, `    *) fitting="${first.join(' ')}" ;;`].join('\n');
   if (shell === 'bash') return bashScript(caseBranches);
   if (shell === 'zsh') return zshScript(caseBranches);
-  throw new UsageError(`there is no completion for '${shell}', only for ${shells.join(' and ')}`);
+  throw new UsageError(`unsupported shell '${shell}'; supported shells are ${shells.join(' and ')}`);
 }
 
 /**

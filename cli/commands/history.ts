@@ -1,17 +1,13 @@
 /** The `history` and `undo` commands. */
 import { Option, type Command } from 'commander';
 import {
-  history as versionsOf,
+  history as listVersions,
   KvorumError,
-  undo as takeBack,
+  undo as undoChange,
   type UndoResult,
 } from '../../client/src/index.js';
-import {
-  archivedVersions,
-  isOlderVersion,
-  restoreArchivedVersion,
-  type ArchiveOptions,
-} from '../archived-versions.js';
+import { isNewerVersion } from '../../client/src/transport/session-versions.js';
+import { archivedVersions, restoreArchivedVersion, type ArchiveOptions } from '../archived-versions.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { runWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
@@ -36,7 +32,7 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
   const validKey = validateArgumentText(key);
   let found = 0;
   let oldest = '';
-  for await (const row of versionsOf(createClient(options), validKey)) {
+  for await (const row of listVersions(createClient(options), validKey)) {
     found += 1;
     oldest = row.version;
     const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
@@ -46,14 +42,14 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
   for await (const row of options.archive === undefined
     ? []
     : archivedVersions(options.archive, validKey, options)) {
-    if (oldest !== '' && !isOlderVersion(row.version, oldest)) continue;
+    if (oldest !== '' && !isNewerVersion(oldest, row.version)) continue;
     found += 1;
     const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
     if (options.output === 'json') await writeJson(row);
     else await writeData(`${row.version.padEnd(20)}  ${summary.padEnd(16)}  ${row.time}\n`);
   }
   if (found > 0) return 'done';
-  printNotice(`the store remembers no change of ${JSON.stringify(key)}`);
+  printNotice(`no history is retained for key ${JSON.stringify(key)}`);
   return 'no';
 }
 
@@ -61,7 +57,12 @@ async function undo(key: string, options: UndoCommandOptions): Promise<CommandOu
   const validKey = validateArgumentText(key);
   const result = await runWrite(() => undoWithArchive(validKey, options));
   if (options.output === 'json') await writeJson(result);
-  else printNotice(result.restored === undefined ? 'the key is absent again' : `back to ${result.restored}`);
+  else
+    printNotice(
+      result.restored === undefined
+        ? 'deleted the key, which did not exist in the earlier version'
+        : `restored version ${result.restored}`,
+    );
   return 'done';
 }
 
@@ -69,13 +70,13 @@ async function undoWithArchive(key: string, options: UndoCommandOptions): Promis
   const { to, archive } = options;
   const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.owner };
   try {
-    return await takeBack(createClient(options), key, { to, ...expiry });
+    return await undoChange(createClient(options), key, { to, ...expiry });
   } catch (error) {
     const isCompacted = error instanceof KvorumError && error.code === 'history-compacted';
     if (!isCompacted || archive === undefined) throw error;
     if (to === undefined)
       throw new UsageError(
-        'the store has forgotten what was there before: say with --to which version you want back, of those that ' +
+        'the previous version has been compacted; use --to with one of the versions that ' +
           '`kvorum history` lists with the same --archive',
       );
     const found = [];

@@ -62,7 +62,7 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
 async function reportImport(result: ImportResult, options: ConnectionOptions): Promise<void> {
   const { rows, expired, ownerMissing, conflicts } = result;
   if (options.output === 'json') return writeJson({ rows, expired, ownerMissing, conflicts });
-  printNotice(`${rows} rows are stored`);
+  printNotice(`imported ${rows} rows`);
   if (expired > 0) printNotice(`${expired} rows were skipped because they have expired`);
   if (ownerMissing > 0)
     printNotice(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
@@ -70,8 +70,8 @@ async function reportImport(result: ImportResult, options: ConnectionOptions): P
 }
 
 const differenceTexts: Record<Difference, string> = {
-  absent: 'is absent',
-  different: 'is different',
+  absent: 'is missing from the cluster',
+  different: 'has a different value in the cluster',
   permanent: 'has no TTL or owner in the cluster',
 };
 

@@ -83,8 +83,8 @@ async function rmAll(prefix: string, options: ConnectionOptions): Promise<Comman
 }
 
 function reportMissingKey(key: string, version?: string): CommandOutcome {
-  const where = version === undefined ? '' : ` with a value in version ${version}`;
-  printNotice(`there is no key ${JSON.stringify(key)}${where}`);
+  const where = version === undefined ? '' : ` at version ${version}`;
+  printNotice(`key ${JSON.stringify(key)} not found${where}`);
   return 'no';
 }
 
@@ -107,7 +107,7 @@ export function entryToJson({ key, value, version }: Entry<Uint8Array>): object 
  */
 export async function runWrite<Result>(write: () => Promise<Result>): Promise<Result> {
   const interrupted = () => {
-    printNotice('interrupted: the write may have been applied, or may still be');
+    printNotice('interrupted: the write may or may not have been applied');
     process.kill(process.pid, 'SIGINT');
   };
   process.once('SIGINT', interrupted);

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError, type Command } from 'commander';
-import { requestJson, unwrapCollection as partsOf } from '../../client/src/transport/json-request.js';
+import { requestJson, unwrapCollection } from '../../client/src/transport/json-request.js';
 import { increment, listKeys } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput } from '../input-file.js';
@@ -54,7 +54,9 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
 async function txn(file: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const content = parseJsonObject(await readText(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
-  await writeJson(await withSlowNotice(() => requestJson<object>(partsOf(createClient(options)), call)));
+  await writeJson(
+    await withSlowNotice(() => requestJson<object>(unwrapCollection(createClient(options)), call)),
+  );
   return 'done';
 }
 
@@ -71,7 +73,7 @@ function parseJsonObject(source: string, file: string): object {
   } catch {
     // Invalid JSON is reported below.
   }
-  throw new UsageError(`${file} is no JSON object such as {"if":[…],"do":[…],"read":[…]}`);
+  throw new UsageError(`${file} must contain a JSON object such as {"if":[…],"do":[…],"read":[…]}`);
 }
 
 /** Registers `ls`, `incr` and `txn`. */

@@ -35,7 +35,7 @@ interface RestoreKeysOptions extends ConnectionOptions {
 async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<CommandOutcome> {
   if (prefix === undefined)
     throw new UsageError(
-      `which keys? kvorum restore users/ brings back those that begin so, '' all; --data-dir makes a new store`,
+      `specify a key prefix, such as users/ or '' for all keys, or use --data-dir to restore into a new cluster`,
     );
   const backupModule = await import('../../backup/index.js');
   const keyProblem = checkNoInlinePrivateKey();
@@ -59,7 +59,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
     const instant = instantMs === null ? null : new Date(instantMs).toISOString();
     const timeoutMs = await bulkRequestTimeoutMs(options);
     printNotice(
-      `from the backup ${id}: ${instant === null ? 'of no one instant' : `the store at ${instant}`} (cluster ${clusterId})`,
+      `restoring from backup ${id}: ${instant === null ? 'no consistent recovery point' : `recovery point ${instant}`} (cluster ${clusterId})`,
     );
     const totals = await backupModule.restoreKeys(source.batches(), {
       async write(rows) {
@@ -94,7 +94,7 @@ async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
   const target = controller === null ? null : await defaultBackupTarget(controller).catch(() => null);
   const isLocal = controller !== null && isLoopback(new URL(controller));
   if (target !== null && (isLocal || target.startsWith('s3://'))) return target;
-  throw new UsageError('say where the backups are: --from FOLDER, or --from s3://BUCKET/PREFIX');
+  throw new UsageError('specify the backup target with --from DIR or --from s3://BUCKET/PREFIX');
 }
 
 function toBatchResult(result: ImportResult): BatchResult {
@@ -135,9 +135,11 @@ function printSummary(
   const texts = formatRestoreSummary(counts, { changed, kept: samples.kept }, dryRun);
   for (const text of texts) printNotice(text);
   if (counts.kept > 0 && onConflict === 'skip')
-    printNotice('--on-conflict overwrite gives them the old value');
+    printNotice('use --on-conflict overwrite to replace them with the values from the backup');
   if (texts.length > 0) return 'done';
-  printNotice(`it has no key that begins with ${JSON.stringify(prefix)}: --at TIME takes an older backup`);
+  printNotice(
+    `the backup has no keys with the prefix ${JSON.stringify(prefix)}; use --at to select an earlier time`,
+  );
   return 'no';
 }
 

@@ -38,7 +38,7 @@ async function status(options: ControllerOptions): Promise<CommandOutcome> {
     const known = restarts === null ? {} : { restarts: restarts.workers, backup: restarts.backup };
     await writeJson({ ...view, findings, ...known });
   } else {
-    const safe = new Map(restarts?.workers.map((worker) => [worker.id, worker.safe ? 'safe' : 'not now']));
+    const safe = new Map(restarts?.workers.map((worker) => [worker.id, worker.safe ? 'safe' : 'unsafe']));
     const rows = view.workers.map(({ id, url, state, primaries, replicas }) => [
       ...[id, url, state],
       ...[String(primaries), String(replicas), safe.get(id) ?? ''],
@@ -49,7 +49,7 @@ async function status(options: ControllerOptions): Promise<CommandOutcome> {
     const summary = restarts === null ? '' : `\n${restarts.summary}\n${backupLine}`;
     const table = `${formatTable([titles, ...rows])}${summary}`;
     await writeData(
-      `${view.message ?? view.phase}, as ${view.reportedBy} sees it\n\n${table}${formatDiagnostics(findings)}`,
+      `${view.message ?? view.phase} (reported by ${view.reportedBy})\n\n${table}${formatDiagnostics(findings)}`,
     );
   }
   return isClusterAvailable(view) ? 'done' : 'no';
@@ -133,11 +133,11 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
     await writeJson({ ...view, findings });
   } else {
     const rows = view.voters.map(({ id, url = '', reachable, lag }) => [
-      ...[id, url, id === view.primary ? 'primary' : 'backup', reachable ? 'yes' : 'NO'],
+      ...[id, url, id === view.primary ? 'primary' : 'follower', reachable ? 'yes' : 'NO'],
       lag === undefined ? '' : String(lag),
     ]);
-    const table = formatTable([['COPY', 'URL', 'ROLE', 'REACHABLE', 'ENTRIES BEHIND'], ...rows]);
-    const location = `${JSON.stringify(view.key)} lies in partition ${view.partition}, as ${view.reportedBy} sees it`;
+    const table = formatTable([['REPLICA', 'URL', 'ROLE', 'REACHABLE', 'LAG (ENTRIES)'], ...rows]);
+    const location = `${JSON.stringify(view.key)} is in partition ${view.partition} (reported by ${view.reportedBy})`;
     await writeData(`${location}\n\n${table}${formatDiagnostics(findings)}`);
   }
   return isWritable(view) ? 'done' : 'no';
@@ -146,12 +146,17 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
 /** Returns a function that adapts a finding's suggested command to target the same cluster. */
 function withClusterFlags(kubeCluster: ClusterConnection | undefined): (finding: Diagnostic) => Diagnostic {
   return (finding) =>
-    kubeCluster === undefined ? finding : { ...finding, next: kubeCluster.addSelectionFlags(finding.next) };
+    kubeCluster === undefined
+      ? finding
+      : { ...finding, nextStep: kubeCluster.addSelectionFlags(finding.nextStep) };
 }
 
 function formatDiagnostics(findings: readonly Diagnostic[]): string {
   return findings
-    .map(({ fails, awaits, next }) => `\nfails:  ${fails}\nawaits: ${awaits}\nnext:   ${next}\n`)
+    .map(
+      ({ problem, waitingFor, nextStep }) =>
+        `\nproblem:     ${problem}\nwaiting for: ${waitingFor}\nnext step:   ${nextStep}\n`,
+    )
     .join('');
 }
 

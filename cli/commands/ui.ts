@@ -28,13 +28,13 @@ async function ui(options: UiOptions): Promise<CommandOutcome> {
   const controllers = kubeCluster?.controllers ?? (() => Promise.resolve(local));
   const proxy = new UiProxy({ workers, controllers, fetch, token: readToken() });
   await proxy.listen(port).catch((cause: unknown) => {
-    throw new UsageError(`port ${port} cannot be used: ${String(cause)}`, { cause });
+    throw new UsageError(`cannot listen on port ${port}: ${String(cause)}`, { cause });
   });
   const { address } = proxy;
   if (options.output === 'json') await writeJson({ address });
   else await writeData(`${address}\n`);
   if (options.open) openBrowser(proxy.singleUseAddress);
-  printNotice('Ctrl-C ends it; nobody else on this machine gets in without that address');
+  printNotice('keep this URL private, because it grants access to the cluster; press Ctrl-C to stop');
   return new Promise(() => undefined);
 }
 

@@ -1,6 +1,6 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
 import type { Command } from 'commander';
-import { watch as changesOf, type Change } from '../../client/src/index.js';
+import { watch as watchChanges, type Change } from '../../client/src/index.js';
 import { runCommand } from '../subprocess.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import { DirectoryMirror } from '../directory-mirror.js';
@@ -33,7 +33,7 @@ async function watch(
   };
   const timeoutMs = Math.max(minOutageTimeoutMs, options.timeout);
   let isSynced = !selection.initial;
-  for await (const change of changesOf(createClient(options), { ...selection, timeoutMs })) {
+  for await (const change of watchChanges(createClient(options), { ...selection, timeoutMs })) {
     await mirror?.apply(change);
     if (command.length === 0 && (mirror === undefined || output === 'json'))
       await printChange(change, output);
@@ -74,7 +74,7 @@ async function run(command: readonly string[], change: Change<Uint8Array>): Prom
   });
   // A signal such as Ctrl-C stops the watch as well as the command.
   if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
-  if (code !== 0) printNotice(`${command[0]} ended with ${code}`);
+  if (code !== 0) printNotice(`${command[0]} exited with code ${code}`);
 }
 
 /** Registers `watch`. */

@@ -40,7 +40,7 @@ export function normalizeUrl(address: string): string {
   const trimmed = address.trim().replace(/\/+$/, '');
   const url = trimmed.includes('://') ? trimmed : `http://${trimmed}`;
   if (/^https?:/.test(url) && URL.canParse(url)) return url;
-  throw new UsageError(`'${trimmed}' is no address such as http://localhost:7401`);
+  throw new UsageError(`invalid address '${trimmed}': expected a URL such as http://localhost:7401`);
 }
 
 /**
@@ -49,7 +49,7 @@ export function normalizeUrl(address: string): string {
 export function readToken(): string | undefined {
   const token = readEnvironment('KVORUM_TOKEN');
   if (token === undefined || /^[ -~]*\s*$/.test(token)) return token;
-  throw new UsageError('KVORUM_TOKEN is not ASCII, so it cannot be sent');
+  throw new UsageError('KVORUM_TOKEN must contain only printable ASCII characters');
 }
 
 /** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */

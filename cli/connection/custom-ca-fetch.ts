@@ -18,11 +18,11 @@ export function fetchWithCa(file: string): AgentFetch {
 function readCa(file: string): string {
   try {
     const ca = readFileSync(file, 'utf8');
-    if (!ca.includes('BEGIN CERTIFICATE')) throw new Error('there is no certificate in it');
+    if (!ca.includes('BEGIN CERTIFICATE')) throw new Error('the file contains no PEM certificate');
     createSecureContext({ ca });
     return ca;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`the CA cannot be read from ${file}: ${reason}`);
+    throw new UsageError(`cannot read the CA certificate from ${file}: ${reason}`);
   }
 }

@@ -29,7 +29,7 @@ export function addKubeOptions(program: Command): void {
       const options = command.optsWithGlobals<KubeOptions>();
       const selectionOption = selectionOptions.find((name) => options[name] !== undefined);
       if (options.kube === undefined && selectionOption !== undefined) {
-        throw new UsageError(`--${selectionOption} is for a store in Kubernetes, which takes --kube`);
+        throw new UsageError(`--${selectionOption} requires --kube`);
       }
       if (options.kube === undefined || localCommands.has(command.name())) return;
       await discoverCluster(program, options);

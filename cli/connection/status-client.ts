@@ -47,7 +47,7 @@ export async function fetchStatus<View>(
     if (!(result instanceof Error)) return { url, view: result };
     failure = result;
   }
-  throw failure ?? new UnavailableError('No time was left', noResponse);
+  throw failure ?? new UnavailableError('The request timed out', noResponse);
 }
 
 const noResponse = { code: 'no-response', applied: 'nothing' } as const;
@@ -81,9 +81,9 @@ async function requestStatus<View>(
       const errorOptions = { code: 'malformed-address', applied: 'nothing', cause } as const;
       return new InvalidRequestError(`Node.js blocks the port of ${url}`, errorOptions);
     }
-    return new UnavailableError(`Nothing answers at ${url}`, { ...noResponse, cause });
+    return new UnavailableError(`No response from ${url}`, { ...noResponse, cause });
   }
-  const { code = 'unexpected-response', detail = 'This is no answer of a store.' } = (view ?? {}) as {
+  const { code = 'unexpected-response', detail = 'The response is not from Kvorum.' } = (view ?? {}) as {
     code?: string;
     detail?: string;
   };

@@ -44,8 +44,8 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
   const partitions = requested.partitions ?? before?.partitions ?? state.defaultPartitions;
   if (before !== null && partitions !== before.partitions) {
     const reason =
-      `${directory} holds a cluster of ${before.partitions} partitions, which cannot become ${partitions}: ` +
-      `leave --partitions out, or choose another folder with --data-dir`;
+      `${directory} contains a cluster with ${before.partitions} partitions, which cannot be changed to ${partitions}: ` +
+      `omit --partitions, or choose another directory with --data-dir`;
     return { type: 'refused', reason };
   }
   const { workers } = requested;
@@ -57,10 +57,12 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
   });
   if (replicationFactor > workers) {
     const origin =
-      (requested.replicationFactor ?? 0) > 0 ? '--replication-factor asks for' : `${directory} holds`;
+      (requested.replicationFactor ?? 0) > 0
+        ? '--replication-factor requires'
+        : `the cluster in ${directory} requires`;
     const reason =
-      `${origin} ${replicationFactor} replicas, --workers gives only ${workers} workers: start as many workers as ` +
-      `replicas, or ask for fewer replicas with --replication-factor`;
+      `${origin} ${replicationFactor} replicas, but --workers is ${workers}: ` +
+      `increase --workers or decrease --replication-factor`;
     return { type: 'refused', reason };
   }
   const metadata: ClusterMetadata = {

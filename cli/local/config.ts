@@ -121,7 +121,7 @@ export function validateLauncherSettings(values: LauncherSettingValues): string[
   const base = peerPortBase(values);
   if (Math.max(port, base) + workers > 65_535) problems.push('--port leaves too few ports for the workers');
   const overlap = base + workers >= port && base + 1 <= port + workers;
-  if (overlap) problems.push('--peer-port and --port give two processes the same port');
+  if (overlap) problems.push('the port ranges of --peer-port and --port overlap');
   return problems;
 }
 

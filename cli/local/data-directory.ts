@@ -137,11 +137,11 @@ export function checkRestore(directory: string, requested: string): void {
   const before = readRestoreSource(directory);
   // The same restore may be resumed even if it was interrupted after the ring was created.
   if (existsSync(ringFile(directory)) && before !== requested)
-    throw new StartupError(`${directory} holds a store: choose a new folder with --data-dir`);
+    throw new StartupError(`${directory} already contains a cluster: choose a new directory with --data-dir`);
   const isOther = before === '' ? highestWorkerNumber(directory) > 0 : before !== requested;
   if (isOther) {
-    const what = before === '' ? 'was used by a store' : 'holds what was begun from another backup';
-    throw new StartupError(`${directory} ${what}: choose a new folder with --data-dir`);
+    const what = before === '' ? 'contains worker data' : 'contains an unfinished restore of another backup';
+    throw new StartupError(`${directory} ${what}: choose a new directory with --data-dir`);
   }
 }
 
@@ -183,7 +183,7 @@ function lockDirectory(directory: string): ProcessLock {
     ? ` (process ${readFileSync(pidFile(directory), 'utf8')})`
     : '';
   throw new StartupError(
-    `${directory} is in use by another launcher${holder}: stop that one, or choose another folder with --data-dir`,
+    `${directory} is in use by another launcher${holder}: stop it, or choose another directory with --data-dir`,
   );
 }
 
@@ -224,7 +224,7 @@ function readMetadata(directory: string): ClusterMetadata | null {
   } catch (error) {
     const known = metadataFromRing(directory);
     if (known !== null) return known;
-    const text = `${file} is damaged: put it back, or choose another folder with --data-dir`;
+    const text = `${file} is corrupt: restore the file, or choose another directory with --data-dir`;
     throw new StartupError(text, { cause: error });
   }
   const { formatVersion, clusterId, partitions, replicationFactor } = metadata ?? {};
@@ -232,8 +232,8 @@ function readMetadata(directory: string): ClusterMetadata | null {
   if (formatVersion !== 1 || typeof clusterId !== 'string' || !isValid) {
     throw new StartupError(
       Number(formatVersion) > 1
-        ? `${file} was written by a newer release: start that one, or choose another folder with --data-dir`
-        : `${file} is damaged: put it back, or choose another folder with --data-dir`,
+        ? `${file} was written by a newer release: use that release, or choose another directory with --data-dir`
+        : `${file} is corrupt: restore the file, or choose another directory with --data-dir`,
     );
   }
   // The ring takes precedence: a restored cluster has the partition count of its backup.
@@ -250,7 +250,7 @@ function readMetadata(directory: string): ClusterMetadata | null {
 function rejectUnsafeScaleDown(directory: string, workers: number): void {
   let ring: RingRecord;
   try {
-    ring = parseRingJson((JSON.parse(readFileSync(ringFile(directory), 'utf8')) as { ring?: unknown }).ring);
+    ring = parseRingJson(readJson(ringFile(directory))?.ring);
   } catch {
     return;
   }
@@ -263,26 +263,13 @@ function rejectUnsafeScaleDown(directory: string, workers: number): void {
  * Reconstructs the cluster metadata from the persisted ring. Returns null if the ring is missing or invalid.
  */
 function metadataFromRing(directory: string): ClusterMetadata | null {
-  const file = ringFile(directory);
-  if (!existsSync(file)) return null;
-  try {
-    const { ring } = JSON.parse(readFileSync(file, 'utf8')) as { ring?: Record<string, unknown> };
-    const { clusterId, partitionCount: partitions, replicationFactor } = ring ?? {};
-    const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
-    if (typeof clusterId !== 'string' || !isValid) return null;
-    // The default never exceeds the safe factor, so a larger one was set explicitly.
-    const replicationFactorChosen = Number(replicationFactor) > safeReplicationFactor;
-    return {
-      formatVersion: 1,
-      clusterId,
-      partitions,
-      replicationFactor,
-      replicationFactorChosen,
-    } as ClusterMetadata;
-  } catch {
-    // This is only a fallback. The controller reports a corrupt ring.
-    return null;
-  }
+  const ring = readJson(ringFile(directory))?.ring as Partial<RingRecord> | undefined;
+  const { clusterId, partitionCount: partitions = NaN, replicationFactor = NaN } = ring ?? {};
+  const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
+  if (typeof clusterId !== 'string' || !isValid) return null;
+  // The default never exceeds the safe factor, so a larger one was set explicitly.
+  const replicationFactorChosen = replicationFactor > safeReplicationFactor;
+  return { formatVersion: 1, clusterId, partitions, replicationFactor, replicationFactorChosen };
 }
 
 /** Writes the cluster metadata atomically and durably, because the directory is unusable without it. */

@@ -2,6 +2,7 @@
  * The launcher's status output: a table that is updated in place on a terminal, and one line per change
  * otherwise.
  */
+import { formatTable } from '../output.js';
 import type { ClusterStatus } from './status-client.js';
 import type { ManagedProcess } from './managed-process.js';
 
@@ -20,7 +21,7 @@ export function createDisplay(output: NodeJS.WriteStream): Display {
 
 /** Returns a short description of a process's state. */
 function describeState(managed: ManagedProcess, status: ClusterStatus | null): string {
-  if (managed.state === 'waiting') return `${managed.exitDescription}; starts again soon`;
+  if (managed.state === 'waiting') return `${managed.exitDescription}; restarting`;
   if (managed.state === 'ended') return managed.exitDescription;
   if (managed.state !== 'running') return managed.state;
   if (managed.plan.role === 'controller') return status === null ? 'starting' : 'running';
@@ -32,7 +33,7 @@ class PhaseFormatter {
   private isKnown = false;
 
   format(status: ClusterStatus | null): string {
-    if (status === null) return this.isKnown ? 'the controller does not answer' : 'starting';
+    if (status === null) return this.isKnown ? 'controller unreachable' : 'starting';
     this.isKnown = true;
     const { message, waitingFor } = status;
     if (waitingFor === null) return message;
@@ -90,9 +91,7 @@ class TableDisplay implements Display {
       return [name, url, String(managed.pid ?? '-'), ...counts, describeState(managed, status)];
     });
     const table = [['process', 'url', 'pid', 'primaries', 'replicas', 'state'], ...rows];
-    const widths =
-      table[0]?.map((_, column) => Math.max(...table.map((row) => row[column]?.length ?? 0))) ?? [];
-    const lines = table.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '));
+    const lines = formatTable(table).trimEnd().split('\n');
     this.draw(['', ...lines, '', `cluster: ${this.phase.format(status)}`]);
   }
 

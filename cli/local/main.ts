@@ -88,7 +88,9 @@ function stop(signal: string): void {
   const now = performance.now();
   if (stoppingSince === null) {
     stoppingSince = now;
-    process.stdout.write(`\n${signal}: stopping all processes in order; once more kills them at once\n`);
+    process.stdout.write(
+      `\n${signal}: shutting down gracefully; repeat the signal to force an immediate exit\n`,
+    );
     void cluster.stop().then(() => {
       data.close();
       process.stdout.write('stopped\n');

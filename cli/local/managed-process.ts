@@ -65,9 +65,9 @@ export class ManagedProcess {
     this.logTimer ??= setInterval(() => this.checkLog(), logCheckMs).unref();
     let startupError = '';
     child.on('message', (message) => (startupError = parseStartupError(message)));
-    child.on('error', (error) => this.handleExit(child, `cannot be started: ${error.message}`, false));
+    child.on('error', (error) => this.handleExit(child, `failed to start: ${error.message}`, false));
     child.on('exit', (code, signal) => {
-      const how = signal === null ? `ended with code ${code ?? 0}` : `was ended by ${signal}`;
+      const how = signal === null ? `exited with code ${code ?? 0}` : `killed by ${signal}`;
       // A process that rejected its configuration is not restarted, because it would reject it again.
       const exitDescription = startupError === '' ? how : `refused to start: ${startupError}`;
       const { restartDelayMs } = this.options;
@@ -156,7 +156,7 @@ export class ManagedProcess {
 }
 
 /** Returns the reason in a child's `refused` IPC message, or '' for any other message. */
-function parseStartupError(message: unknown): string {
+export function parseStartupError(message: unknown): string {
   if (typeof message !== 'object' || message === null || !('type' in message)) return '';
   const { type, reason } = message as { type: unknown; reason?: unknown };
   return type === 'refused' && typeof reason === 'string' ? reason : '';

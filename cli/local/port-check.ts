@@ -28,7 +28,7 @@ export async function checkPortsFree(
     }
     if (problems.length === 0) return null;
     if (performance.now() > giveUpAt)
-      return `${formatProblems(problems)}: stop that, or choose other ports with --port`;
+      return `${formatProblems(problems)}: free the ports, or choose others with --port`;
     await new Promise((resolve) => setTimeout(resolve, retryMs));
   }
 }

@@ -105,8 +105,8 @@ export function planProcesses(
       arguments: [...own, ...ports, ...shared],
       logFile: data.logFile(name),
       ports: [
-        { port: clientPort(index), purpose: `${name}, for clients` },
-        { port: peerPort(index), purpose: `${name}, for its peers` },
+        { port: clientPort(index), purpose: `${name} client connections` },
+        { port: peerPort(index), purpose: `${name} peer connections` },
       ],
     };
   });

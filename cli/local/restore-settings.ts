@@ -30,7 +30,7 @@ export const restoreSettings = {
     default: '',
     placeholder: 'TIMESTAMP',
     pattern: /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/,
-    expected: 'a time with its zone, such as 2026-12-18T14:03:00Z',
+    expected: 'a timestamp with a time zone, such as 2026-12-18T14:03:00Z',
   }),
   sourceCluster: stringSetting({
     description: 'ID of the cluster or timeline to restore, if the backup target contains several',
@@ -68,11 +68,11 @@ export function validateRestoreSettings({
   replicationFactor,
 }: RestoreSettingValues): string[] {
   const problems: string[] = [];
-  if (from === '') problems.push('--from must say where the backups are');
+  if (from === '') problems.push('--from is required: specify the backup target');
   else if (parseTarget(from) === null)
-    problems.push(`--from: ${from} is neither a folder nor s3://BUCKET/PREFIX`);
-  if (dataDir === '') problems.push('--data-dir must name a new folder for the store');
-  if (at !== '' && Number.isNaN(Date.parse(at))) problems.push(`--at: there is no time ${at}`);
+    problems.push(`--from: ${from} is neither a directory nor s3://BUCKET/PREFIX`);
+  if (dataDir === '') problems.push('--data-dir is required: specify a new directory for the cluster');
+  if (at !== '' && Number.isNaN(Date.parse(at))) problems.push(`--at: invalid timestamp ${at}`);
   if (replicationFactor > workers) problems.push('--replication-factor must be at most --workers');
   const keyProblem = checkNoInlinePrivateKey();
   if (keyProblem !== '') problems.push(keyProblem);

@@ -40,7 +40,10 @@ const cluster = new LocalCluster(
 );
 let isStopping = false;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.on(signal, () => void end(interruptedExitCode, 'Not finished: the same command goes on with it.'));
+  process.on(
+    signal,
+    () => void end(interruptedExitCode, 'Restore interrupted. Run the same command to resume.'),
+  );
 }
 stopOnHangUp(() => void end(interruptedExitCode, ''));
 cluster.start();
@@ -62,6 +65,7 @@ async function openDataDirectory(): Promise<DataDirectory> {
     return DataDirectory.open(directory, topology, { partitions, workers });
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
+    notifyParent(error.message);
     process.stderr.write(`kvorum-restore: ${error.message}\n`);
     return process.exit(configurationExitCode);
   }
@@ -74,8 +78,9 @@ async function checkBackupExists(spec: string): Promise<void> {
     const description = await preflightRestore(spec, (warning) => report(`warning: ${warning}`));
     process.stdout.write(`restoring ${description}\n`);
   } catch (error) {
+    notifyParent((error as Error).message);
     report((error as Error).message);
-    process.stderr.write('Nothing was restored, and nothing was made for it.\n');
+    process.stderr.write('Nothing was restored, and no directory was created.\n');
     process.exit(failureExitCode);
   }
 }
@@ -91,7 +96,7 @@ async function planFreePorts(): Promise<PlannedProcess[]> {
 
 function formatSuccess(): string {
   const options = ['--data-dir', values.dataDir, ...sharedArguments(given)].join(' ');
-  return `\n${directory} holds the store. Start it:\n\n  npm start -- ${options}`;
+  return `\nRestored the cluster into ${directory}. To start it, run:\n\n  npm start -- ${options}`;
 }
 
 /**
@@ -117,10 +122,17 @@ function createProgressDisplay(): Display {
       if (
         failure !== undefined &&
         (failure.permanent || performance.now() - failingSince >= failureTimeoutMs)
-      )
+      ) {
+        notifyParent(failure.message);
         void end(failureExitCode, `Nothing was restored: ${failure.message}`);
+      }
     },
   };
+}
+
+/** Sends the reason for a failure to `test-restore.ts`, if that started this process. */
+function notifyParent(reason: string): void {
+  process.send?.({ type: 'refused', reason }, () => undefined);
 }
 
 async function end(code: number, text: string): Promise<void> {

@@ -15,8 +15,8 @@ export function checkScaleDown(ring: RingRecord, started: readonly string[]): st
   const ids = new Set(unreachable.flatMap(({ voters }) => voters.map(({ id }) => id)));
   const missing = [...ids].filter((id) => !started.includes(id)).sort();
   return (
-    `--workers ${started.length} leaves out ${missing.join(', ')}, without which ${unreachable.length} of ` +
-    `${partitions.length} partitions could be neither read nor written: start as many workers as before, ` +
-    'and take them away one by one, each when all partitions are fully replicated again'
+    `--workers ${started.length} omits ${missing.join(', ')}, without which ${unreachable.length} of ` +
+    `${partitions.length} partitions would lose their quorum: start the previous number of workers, ` +
+    'then remove one at a time, waiting for full replication after each'
   );
 }

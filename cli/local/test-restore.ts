@@ -32,6 +32,7 @@ import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { readSettings, stopOnHangUp } from '../../platform/process-lifecycle.js';
 import { fetchClusterStatus } from './status-client.js';
 import { peerPortOffset } from './config.js';
+import { parseStartupError } from './managed-process.js';
 import { restoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './free-ports.js';
 
@@ -76,7 +77,7 @@ const requestTimeoutMs = 60_000;
 const maxOutputLength = 2_000;
 
 const { values } = readSettings(program, settings, ({ from }) =>
-  from === '' ? ['--from must say where the backups are'] : [],
+  from === '' ? ['--from is required: specify the backup target'] : [],
 );
 const scratchDirectory = createPrivateDirectory(values.scratch, 'kvorum-test-', []);
 const dataDir = path.join(scratchDirectory, 'store');
@@ -149,8 +150,8 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
   const chosen = ['--from', from, '--backup', backup, ...at];
   const restoring = run('restore.js', [...chosen, '--data-dir', dataDir, '--workers', '1']);
-  const { code, output } = await restoring.ended;
-  if (code !== 0) throw new RestoreTestError(restoreError(output) ?? `the restore exited with code ${code}`);
+  const { code, reason } = await restoring.ended;
+  if (code !== 0) throw new RestoreTestError(reason === '' ? `the restore exited with code ${code}` : reason);
   const port = await findFreeBasePort(host, (first) =>
     [first, first + 1, first + 1 + peerPortOffset].map((one) => ({ port: one, purpose: 'the test' })),
   );
@@ -158,7 +159,7 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   // The comparison sends every value, and a backup does not record the limits of its cluster.
   const started = run('main.js', [...shape, ...largestValueOptions]);
   while ((await fetchClusterStatus(`http://${host}:${port}`))?.isAvailable !== true) {
-    if (started.hasExited()) throw new RestoreTestError('The store that was restored does not start.');
+    if (started.hasExited()) throw new RestoreTestError('The restored cluster failed to start.');
     await pause(pollMs);
   }
   const url = `http://${host}:${port + 1}`;
@@ -166,13 +167,6 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   for await (const chunk of source.batches()) keys += await compare(url, chunk);
   await checkWriteAndRead(url);
   return keys;
-}
-
-/** Extracts the error from the output of `restore.js`. */
-function restoreError(output: string): string | undefined {
-  const lines = output.trim().split('\n');
-  const reason = lines.findLast((line) => /^(kvorum-restore: (?!warning)|Nothing was restored: )/.test(line));
-  return reason?.replace(/^[^:]+: /, '') ?? lines.at(-1);
 }
 
 /**
@@ -196,7 +190,7 @@ async function compare(url: string, { rows }: KeyBatch): Promise<number> {
   const wrong = [...(sampleKeys.created ?? []), ...(sampleKeys.skipped ?? [])].map((key) =>
     JSON.stringify(key),
   );
-  throw new RestoreTestError(`After the restore keys are missing or different, such as ${wrong.join(', ')}.`);
+  throw new RestoreTestError(`Keys are missing or different after the restore, such as ${wrong.join(', ')}.`);
 }
 
 async function checkWriteAndRead(url: string): Promise<void> {
@@ -204,7 +198,7 @@ async function checkWriteAndRead(url: string): Promise<void> {
   await sendRequest(key, 'PUT', 'written');
   const found = await sendRequest(key, 'GET');
   if (found !== 'written')
-    throw new RestoreTestError('The store that was restored does not keep what is written.');
+    throw new RestoreTestError('The restored cluster did not return a value that was just written.');
   await sendRequest(key, 'DELETE');
 }
 
@@ -213,22 +207,31 @@ async function sendRequest(url: string, method: string, body?: string): Promise<
   const response = await fetch(url, { method, signal, ...(body === undefined ? {} : { body }) });
   const text = await response.text();
   if (!response.ok)
-    throw new RestoreTestError(`The store that was restored answers ${method} with ${response.status}.`);
+    throw new RestoreTestError(
+      `A ${method} request to the restored cluster failed with status ${response.status}.`,
+    );
   return text;
 }
 
-/** Spawns a script, resolved relative to this module, and captures the end of its output. */
+/** Spawns a script, resolved relative to this module, and captures the reason if it fails. */
 function run(name: string, options: readonly string[]) {
   const started = spawn(process.execPath, [path.resolve(import.meta.dirname, name), ...options], {
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     env: environment,
   });
   child = started;
-  let captured = '';
-  for (const output of [started.stdout, started.stderr])
-    output.on('data', (chunk: Buffer) => (captured = (captured + chunk.toString()).slice(-maxOutputLength)));
-  const ended = new Promise<{ code: number; output: string }>((resolve) => {
-    started.once('close', (code) => resolve({ code: code ?? exitCodes.untried, output: captured }));
+  let reported = '';
+  let stderr = '';
+  started.on('message', (message) => (reported = parseStartupError(message)));
+  started.stderr?.on(
+    'data',
+    (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-maxOutputLength)),
+  );
+  const ended = new Promise<{ code: number; reason: string }>((resolve) => {
+    // A process that crashes reports no reason.
+    started.once('close', (code) =>
+      resolve({ code: code ?? exitCodes.untried, reason: reported === '' ? stderr.trim() : reported }),
+    );
   });
   return { ended, hasExited: () => started.exitCode !== null || started.signalCode !== null };
 }
@@ -245,10 +248,10 @@ function printResult(result: TestResult): void {
   const { backup, instant, keys, seconds, reason } = result;
   if (values.report !== '') writeFileSync(values.report, JSON.stringify(result));
   if (values.json) process.stdout.write(formatReadableJson(result));
-  else if (reason !== '') process.stderr.write(`kvorum: not restored: ${reason}\n`);
+  else if (reason !== '') process.stderr.write(`kvorum: test restore failed: ${reason}\n`);
   else
     process.stdout.write(
-      `${backup} can be restored: the store at ${instant ?? 'no one instant'}, ${keys} keys compared, in ${seconds} s\n`,
+      `${backup} can be restored: recovery point ${instant ?? 'none (partial backup)'}, ${keys} keys compared, in ${seconds} s\n`,
     );
 }
 

@@ -33,9 +33,11 @@ export function formatWelcome(
   const quoteUrl = (url: string) => (url.includes('[') ? `'${url}'` : url);
   const controller = processes.find(({ plan }) => plan.role === 'controller');
   const inContainer =
-    container === '' ? '' : `, and end with the container unless that is a volume (-v kvorum:${directory})`;
+    container === ''
+      ? ''
+      : ` and are deleted with the container unless you mount a volume (-v kvorum:${directory})`;
   return `
-The cluster is ready: every worker takes every request. See it live: ${controller?.plan.url ?? urlOf(0)}/
+The cluster is ready. Any worker can serve any request. Status page: ${controller?.plan.url ?? urlOf(0)}/
 Try:
 
   curl -i${token} -X PUT --data-binary 'hello' ${quoteUrl(`${urlOf(0)}/v1/kv/greeting`)}
@@ -45,7 +47,7 @@ Try:
 
 ${status.isFullyReplicated ? formatKillHint(workers, container) : formatReplicationWarning(workers.length, status)}
 
-Data and logs are in ${directory}${inContainer}. Ctrl-C stops everything.
+Data and logs are in ${directory}${inContainer}. Press Ctrl-C to stop the cluster.
 `;
 }
 
@@ -58,15 +60,15 @@ function formatReplicationWarning(
   { message, waitingFor }: Pick<ClusterStatus, 'message' | 'waitingFor'>,
 ): string {
   let remedy = '';
-  if (workers < safeReplicationFactor) remedy = ' Three copies take three workers.';
-  else if (waitingFor === null) remedy = ' Start it with --replication-factor 0 to have three.';
-  return `Not every key has three copies: ${message}.${remedy}`;
+  if (workers < safeReplicationFactor) remedy = ' Three replicas require at least three workers.';
+  else if (waitingFor === null) remedy = ' Restart with --replication-factor 0 to use the default of three.';
+  return `Some keys have fewer than three replicas: ${message}.${remedy}`;
 }
 
 /** Returns the message printed when the cluster reaches three replicas after the welcome message. */
 export function formatFullyReplicatedNotice(processes: readonly WelcomeInput[], container = ''): string {
   return `
-Every key has at least three copies now. ${formatKillHint(workersOf(processes), container)}
+All keys now have at least three replicas. ${formatKillHint(workersOf(processes), container)}
 `;
 }
 
@@ -78,5 +80,5 @@ function formatKillHint([worker]: readonly WelcomeInput[], container: string): s
   const kill = `kill -9 ${worker?.pid ?? 'PID'}`;
   // PIDs inside a container differ from those on the host.
   const command = container === '' ? kill : `docker exec ${container} sh -c '${kill}'`;
-  return `Any worker may be killed, and nothing is lost:\n\n  ${command}`;
+  return `To test failover, kill any one worker. No data is lost:\n\n  ${command}`;
 }

@@ -38,8 +38,7 @@ export interface Codec<Value> {
 export const text: Codec<string> = {
   contentType: 'text/plain; charset=utf-8',
   encode(value) {
-    if (/\p{Surrogate}/u.test(value))
-      throw invalidValueError('Half a surrogate pair cannot be stored as text');
+    if (/\p{Surrogate}/u.test(value)) throw invalidValueError('The text contains an unpaired surrogate');
     return value;
   },
   decode: decodeUtf8,
@@ -74,7 +73,7 @@ export function json<Value = unknown>(schema?: StandardSchema<unknown, Value>): 
     contentType: 'application/json',
     async encode(value) {
       const source = JSON.stringify(value) as string | undefined;
-      if (source === undefined) throw invalidValueError('JSON has no such value');
+      if (source === undefined) throw invalidValueError('The value cannot be serialized as JSON');
       if (schema !== undefined) await parse(source);
       return source;
     },

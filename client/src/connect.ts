@@ -50,7 +50,7 @@ export function connect(
   }: ConnectOptions = {},
 ): Collection<string> {
   const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(parseEndpoint);
-  if (endpoints.length === 0) throw invalidAddressError('No address of a store');
+  if (endpoints.length === 0) throw invalidAddressError('At least one address is required');
   return new HttpCollection(new Transport({ endpoints, token, timeoutMs, fetch }), '', text);
 }
 
@@ -63,7 +63,7 @@ function parseEndpoint(address: string): string {
   } catch {
     // An invalid URL is reported below.
   }
-  throw invalidAddressError(`'${trimmed}' is no address such as http://localhost:7401`);
+  throw invalidAddressError(`Invalid address '${trimmed}': expected a URL such as http://localhost:7401`);
 }
 
 /** Reads an environment variable. Returns undefined if it is empty, in browsers, or if Deno denies access. */

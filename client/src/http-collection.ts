@@ -8,8 +8,10 @@ import type {
   PutOptions,
   WriteResult,
   UpdateOptions,
+  WriteOptions,
 } from './collection.js';
 import { ConflictError, InvalidRequestError, InvalidValueError, KvorumError } from './errors.js';
+import { rejectLegacyOptions } from './operations/legacy-names.js';
 import type { ParsedResponse } from './transport/response.js';
 import { isNewerVersion, SessionVersions } from './transport/session-versions.js';
 import { sleep } from './transport/timeout.js';
@@ -26,6 +28,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   ) {}
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
+    rejectLegacyOptions(options);
     const keyTarget = this.keyTarget(key);
     const { version: pastVersion, consistency, minVersion, ...callOptions } = options;
     const isPast = pastVersion !== undefined;
@@ -57,8 +60,10 @@ export class HttpCollection<Value> implements Collection<Value> {
   async update(
     key: string,
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
-    { signal, timeoutMs = this.transport.options.timeoutMs, ttl, owner }: UpdateOptions = {},
+    options: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
+    rejectLegacyOptions(options);
+    const { signal, timeoutMs = this.transport.options.timeoutMs, ttl, owner } = options;
     const remainingMs = createCountdown(timeoutMs, false);
     for (;;) {
       const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
@@ -128,10 +133,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   /** Returns the request for a put or delete, without its body. */
   buildWriteCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
     const { ifAbsent, ifMatch, ttl, owner, ...callOptions } = options;
-    // `ifMatch: found?.version` for an absent key must not become an unconditional write.
-    if ('ifMatch' in options && typeof ifMatch !== 'string') {
-      throw new InvalidRequestError('ifMatch is no version', notSent('malformed-header'));
-    }
+    validateWriteOptions(options);
     const headers: Record<string, string> = {};
     if (ifMatch !== undefined) headers['If-Match'] = `"${ifMatch}"`;
     if (ifAbsent === true) headers['If-None-Match'] = '*';
@@ -154,7 +156,7 @@ export class HttpCollection<Value> implements Collection<Value> {
         // The key contains an unpaired surrogate.
       }
     }
-    throw new InvalidRequestError('A key is text', notSent('malformed-key'));
+    throw new InvalidRequestError('A key must be a well-formed string', notSent('malformed-key'));
   }
 
   /** @throws {@link InvalidValueError} that names `key` if the codec rejects the bytes. */
@@ -168,22 +170,25 @@ export class HttpCollection<Value> implements Collection<Value> {
     }
   }
 
-  encodeValue(value: Value): Promise<string | Uint8Array> {
-    return coded(async () => {
-      const encodeValue = await this.codec.encode(value);
-      if (typeof encodeValue === 'string' || ArrayBuffer.isView(encodeValue)) return encodeValue;
-      throw new Error('The codec made neither text nor bytes of the value');
-    });
+  /** @throws {@link InvalidValueError} if the codec rejects the value. */
+  async encodeValue(value: Value): Promise<string | Uint8Array> {
+    try {
+      const encoded = await this.codec.encode(value);
+      if (typeof encoded === 'string' || ArrayBuffer.isView(encoded)) return encoded;
+      throw new Error('The codec must return a string or bytes');
+    } catch (cause) {
+      if (cause instanceof KvorumError) throw cause;
+      throw new InvalidValueError(String(cause), { ...notSent('invalid-value'), cause });
+    }
   }
 }
 
-async function coded<Result>(convert: () => Result | Promise<Result>): Promise<Result> {
-  try {
-    return await convert();
-  } catch (cause) {
-    if (cause instanceof KvorumError) throw cause;
-    throw new InvalidValueError(String(cause), { ...notSent('invalid-value'), cause });
-  }
+/** @throws {@link InvalidRequestError} for options that would silently change the meaning of a write. */
+export function validateWriteOptions(options: WriteOptions): void {
+  rejectLegacyOptions(options);
+  // `ifMatch: found?.version` for an absent key must not become an unconditional write.
+  if ('ifMatch' in options && typeof options.ifMatch !== 'string')
+    throw new InvalidRequestError('ifMatch must be a version string', notSent('malformed-header'));
 }
 
 function notSent(code: string) {

@@ -1,7 +1,7 @@
 /** State of the data browser. Keeps the view in sync with the route, the user's identity and watch events. */
 import { computed, effect, signal } from '@preact/signals';
 import { trackUrlChanges, currentRoute, replaceRoute } from './router.js';
-import { KeyList } from './folder-list.js';
+import { KeyList } from './key-list.js';
 import { LiveChanges, type LiveState } from './live-changes.js';
 import { SelectedKey } from './selected-key.js';
 import { formatRoute, type Route } from './route.js';

@@ -4,7 +4,7 @@
  */
 import { LiveIndicator, NavigationBar } from '../components/layout.js';
 import { isCreating, liveState, selectedKey } from './app-state.js';
-import { KeyListView } from './folder-view.js';
+import { KeyListView } from './key-list-view.js';
 import { KeyView } from './key-view.js';
 import type { LiveState } from './live-changes.js';
 import { NewKey } from './new-key.js';
@@ -15,8 +15,8 @@ import { hasUnsavedChanges, confirmDiscard } from './unsaved-changes.js';
 const liveLabels: Record<LiveState, string> = {
   connecting: 'connecting',
   live: 'live',
-  busy: 'every 2 s',
-  lost: 'not live',
+  busy: 'polling every 2 s',
+  lost: 'disconnected',
 };
 
 export function App() {
@@ -99,9 +99,9 @@ function Panes() {
 function EmptyPane() {
   return (
     <section class="card value nothing">
-      <p class="quiet">Choose a key to see its value.</p>
+      <p class="quiet">Select a key to view its value.</p>
       <p class="quiet">
-        <kbd>/</kbd> goes to the field for keys, <kbd>↑</kbd> and <kbd>↓</kbd> through the list.
+        Press <kbd>/</kbd> to search, and <kbd>↑</kbd> or <kbd>↓</kbd> to move through the list.
       </p>
     </section>
   );

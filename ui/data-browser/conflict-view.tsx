@@ -1,7 +1,7 @@
 /** Shows a write conflict: the current value next to the user's change. Nothing has been overwritten yet. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { formatBytes as sizeText } from '../components/format.js';
+import { formatBytes } from '../components/format.js';
 import type { Conflict, SelectedKey } from './selected-key.js';
 import { formatHexDump, decodeUtf8 } from './format-value.js';
 import { clearUnsaved, markUnsaved } from './unsaved-changes.js';
@@ -32,21 +32,19 @@ export function ConflictView({ selected, conflict }: { selected: SelectedKey; co
   return (
     <div class="conflict">
       <h3 ref={title} tabindex={-1}>
-        {current === null
-          ? 'Somebody has deleted the key meanwhile'
-          : 'Somebody has changed the key meanwhile'}
+        {current === null ? 'Another client deleted this key' : 'Another client changed this key'}
       </h3>
-      <p>Nothing was stored: you decide which of the two it shall be.</p>
+      <p>Your change was not saved. Choose which version to keep.</p>
       <div class="sides">
         <Side
-          title={current === null ? 'Now' : `Now, version ${current.version}`}
+          title={current === null ? 'Current' : `Current, version ${current.version}`}
           value={current?.bytes ?? null}
         >
           <button type="button" onClick={keepTheirs}>
             Keep current value
           </button>
         </Side>
-        <Side title="Yours" value={draft?.bytes ?? null}>
+        <Side title="Your change" value={draft?.bytes ?? null}>
           <button type="button" onClick={() => void keepMine()} disabled={selected.isWriting.value}>
             {draft === null ? 'Delete anyway' : 'Overwrite'}
           </button>
@@ -68,7 +66,7 @@ function Side({ title, value, children }: SideProps) {
     <section class="side" aria-label={title}>
       <h4>{title}</h4>
       {value === null ? (
-        <p class="quiet">No key.</p>
+        <p class="quiet">Deleted</p>
       ) : (
         <pre class="shown" tabindex={0} role="region" aria-label={`${title}, value`}>
           {formatPreview(value)}
@@ -85,5 +83,5 @@ function formatPreview(value: Uint8Array): string {
     text === null
       ? [formatHexDump(value, maxHexBytes), value.length <= maxHexBytes]
       : [text.slice(0, maxTextLength), text.length <= maxTextLength];
-  return isComplete ? shown : `${shown}\n… ${sizeText(value.length)} in all`;
+  return isComplete ? shown : `${shown}\n… ${formatBytes(value.length)} in total`;
 }

@@ -27,7 +27,7 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
     <DraftForm submit={submit} close={close}>
       {selected.isOutdated.value ? (
         <p class="warning" role="status">
-          Somebody has changed this value meanwhile. Saving will show you both before anything is lost.
+          Another client changed this value. When you save, you can compare both versions first.
         </p>
       ) : null}
       <ValueFields
@@ -38,7 +38,7 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
       />
       <p class="actions">
         <button type="submit" class="main-button" disabled={selected.isWriting.value || given.value === null}>
-          {selected.isWriting.value ? 'Saving …' : 'Save'}
+          {selected.isWriting.value ? 'Saving…' : 'Save'}
         </button>
         <button type="button" onClick={close}>
           Cancel

@@ -24,9 +24,9 @@ export function HistoryView({ selected }: { selected: SelectedKey }) {
   };
   return (
     <section class="history" aria-labelledby="history-title">
-      <h3 id="history-title">Versions, the newest first</h3>
+      <h3 id="history-title">Version history</h3>
       {versions.length === 0 ? (
-        <p class="quiet">The store remembers no change of this key: the last one is too long ago.</p>
+        <p class="quiet">No history is retained for this key.</p>
       ) : (
         <ol class="versions">
           {versions.map((entry) => (
@@ -59,7 +59,7 @@ function Version({ entry: { version, deleted, created, bytes: size }, currentVer
     <>
       <code>{version}</code>
       <span class="quiet">{what}</span>
-      {version === currentVersion ? <span class="quiet">is there now</span> : null}
+      {version === currentVersion ? <span class="quiet">current</span> : null}
       {deleted || version === currentVersion ? null : (
         <button type="button" class="plain-button" onClick={show} aria-label={`Show version ${version}`}>
           Show

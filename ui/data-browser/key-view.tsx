@@ -23,7 +23,7 @@ export function KeyView({ selected }: { selected: SelectedKey }) {
   return (
     <section class="card value" aria-labelledby="key-title">
       <a class="back" href={formatRoute({ prefix, after })}>
-        All keys here
+        Back to list
       </a>
       <h2 id="key-title" class="key-title" ref={title} tabindex={-1}>
         <KeyText text={selected.key} />
@@ -65,7 +65,7 @@ function UndoNotice({ selected }: { selected: SelectedKey }) {
   if (previous === null) return null;
   return (
     <p class="taken" role="status">
-      Stored.{' '}
+      Saved.{' '}
       <button type="button" class="plain-button" onClick={() => void selected.put(previous)}>
         Undo
       </button>
@@ -78,16 +78,16 @@ function MissingKey({ selected }: { selected: SelectedKey }) {
   const mayPut = canWrite(rules.value, 'write', selected.key);
   return (
     <div class="absent">
-      <p role="status">{previous === null ? 'There is no such key.' : 'The key is deleted.'}</p>
+      <p role="status">{previous === null ? 'Key not found.' : 'Key deleted.'}</p>
       <p class="actions">
         {previous !== null && mayPut ? (
           <button type="button" onClick={() => void selected.put(toDraft(previous))}>
-            Put it back
+            Undo delete
           </button>
         ) : null}
         {mayPut ? (
           <button type="button" onClick={() => (selected.isEditing.value = true)}>
-            Create it
+            Create key
           </button>
         ) : null}
       </p>
@@ -109,21 +109,21 @@ function KeyDetails({ selected }: { selected: SelectedKey }) {
   const others = placement?.voters.filter(({ id }) => id !== placement.primary).map(({ id }) => id) ?? [];
   return (
     <dl class="facts">
-      <DetailItem name="type">{type}</DetailItem>
-      <DetailItem name="size">{formatBytes(stored.bytes.length)}</DetailItem>
-      <DetailItem name="version">{version}</DetailItem>
+      <DetailItem name="Content type">{type}</DetailItem>
+      <DetailItem name="Size">{formatBytes(stored.bytes.length)}</DetailItem>
+      <DetailItem name="Version">{version}</DetailItem>
       {expiresIn === null ? null : (
-        <DetailItem name="expires in">{formatDuration(1_000 * expiresIn)}</DetailItem>
+        <DetailItem name="Expires in">{formatDuration(1_000 * expiresIn)}</DetailItem>
       )}
       {placement === null ? null : (
-        <DetailItem name="lives">
-          partition {placement.partition}, {placement.primary}
-          {others.length === 0 ? '' : `, copies on ${formatList(others)}`}
+        <DetailItem name="Placement">
+          partition {placement.partition}, primary {placement.primary}
+          {others.length === 0 ? '' : `, followers ${formatList(others)}`}
           {statusPageUrl.value === null ? null : (
             <>
               {' '}
               <a href={`${statusPageUrl.value}#${new URLSearchParams({ key: selected.key }).toString()}`}>
-                on the ring
+                View on ring
               </a>
             </>
           )}
@@ -171,7 +171,7 @@ function DeleteConfirmation({ selected }: { selected: SelectedKey }) {
         Delete
       </button>
       <button type="button" onClick={cancel}>
-        Keep it
+        Cancel
       </button>
     </p>
   );

@@ -25,7 +25,7 @@ export function NewKey() {
     const key = name.current?.value ?? '';
     if (given.value === null || key === '') return;
     if (!canWrite(rules.value, 'write', key)) {
-      problem.value = 'You may not write this key.';
+      problem.value = 'You do not have permission to write this key.';
       return;
     }
     isWriting.value = true;
@@ -37,7 +37,7 @@ export function NewKey() {
       close();
       location.hash = formatRoute({ prefix: parentPrefix(key), key });
     } else {
-      problem.value = selected.conflict.value === null ? selected.failure.value : 'This key exists already.';
+      problem.value = selected.conflict.value === null ? selected.failure.value : 'This key already exists.';
     }
   };
   return (
@@ -59,7 +59,7 @@ export function NewKey() {
         <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (given.value = values)} />
         <label class="field short">
           <span>TTL (seconds)</span>
-          <input type="number" ref={ttl} min={1} placeholder="never" />
+          <input type="number" ref={ttl} min={1} placeholder="No expiry" />
         </label>
         {problem.value === '' ? null : (
           <p class="failure" role="alert">
@@ -68,7 +68,7 @@ export function NewKey() {
         )}
         <p class="actions">
           <button type="submit" class="main-button" disabled={isWriting.value}>
-            {isWriting.value ? 'Creating …' : 'Create'}
+            {isWriting.value ? 'Creating…' : 'Create'}
           </button>
           <button type="button" onClick={close}>
             Cancel

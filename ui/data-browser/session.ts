@@ -43,7 +43,7 @@ export function handleError(error: unknown): string {
   if (error.code === 'unauthenticated') {
     identity.value = null;
     signInReason.value = hasToken.peek()
-      ? 'The store does not know this token, or does not know it any more.'
+      ? 'The token is invalid or has expired.'
       : 'Authentication required.';
   }
   return error.message;

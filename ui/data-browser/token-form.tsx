@@ -26,7 +26,7 @@ export function TokenForm() {
         aria-describedby="token-why token-note"
       />
       <p class="note" id="token-note">
-        It is kept in the memory of this page alone: a reload asks again.
+        The token is kept in memory only. Reloading the page signs you out.
       </p>
       <button type="submit" class="main-button">
         Continue

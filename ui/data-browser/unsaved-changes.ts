@@ -21,7 +21,7 @@ export function clearUnsaved(): void {
 
 /** Returns whether unsaved changes may be discarded, prompting if there are any. Consent clears the flag. */
 export function confirmDiscard(): boolean {
-  if (hasUnsavedChanges.peek() && !window.confirm('Give up what you have written?')) return false;
+  if (hasUnsavedChanges.peek() && !window.confirm('Discard unsaved changes?')) return false;
   clearUnsaved();
   return true;
 }

@@ -1,7 +1,7 @@
 /** Form fields for a value: text or an uploaded file, and its media type. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { formatBytes as sizeText } from '../components/format.js';
+import { formatBytes } from '../components/format.js';
 import { prettyPrintJson } from './format-value.js';
 
 export interface FieldValues {
@@ -56,21 +56,21 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
       ) : (
         <p class="quiet">
           {file.value === null
-            ? 'This value is no text that could be written here: choose a file to replace it.'
-            : `${file.value.name}, ${sizeText(file.value.bytes.length)}`}
+            ? 'This value cannot be edited as text. Upload a file to replace it.'
+            : `${file.value.name}, ${formatBytes(file.value.bytes.length)}`}
         </p>
       )}
       {lines > 1 || formatted === null || formatted === text.value ? null : (
         <p>
           <button type="button" class="plain-button" onClick={() => (text.value = formatted)}>
-            A line for each member
+            Format JSON
           </button>
         </p>
       )}
-      {isInvalidJson ? <p class="warning">This is no valid JSON, as the type says.</p> : null}
+      {isInvalidJson ? <p class="warning">The value is not valid JSON.</p> : null}
       <div class="fields">
         <label class="field">
-          <span>Type</span>
+          <span>Content type</span>
           <input
             type="text"
             list="types"
@@ -85,7 +85,7 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
           </datalist>
         </label>
         <label class="field">
-          <span>From a file</span>
+          <span>Upload file</span>
           <input type="file" onChange={(event) => void pick(event.currentTarget)} />
         </label>
       </div>

@@ -52,7 +52,7 @@ export function ValueView({ stored, name }: ValueViewProps) {
           ))}
         </div>
         <button type="button" class="plain-button" onClick={() => save(stored, name)}>
-          Save as a file
+          Download
         </button>
       </div>
       {stored.bytes.length === 0 ? (
@@ -64,7 +64,7 @@ export function ValueView({ stored, name }: ValueViewProps) {
       )}
       {shown.isComplete ? null : (
         <p class="note">
-          This is the beginning.{' '}
+          The value is truncated.{' '}
           <button type="button" onClick={() => (isComplete.value = true)}>
             Show all {formatBytes(stored.bytes.length)}
           </button>

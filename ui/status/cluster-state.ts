@@ -15,7 +15,7 @@ export const hasSnapshot = computed(() => connection.snapshot.value !== null);
 function partOf<Name extends keyof ClusterSnapshot>(name: Name) {
   return computed(() => {
     const { value: snapshot } = connection.snapshot;
-    if (snapshot === null) throw new Error('nothing is known yet');
+    if (snapshot === null) throw new Error('no snapshot has been received yet');
     return snapshot[name];
   });
 }

@@ -16,7 +16,7 @@ export function EventList() {
     <Card name="events" title="Events" note={note}>
       <div class="scroll" tabindex={0} role="region" aria-label="Events, newest first">
         <ol>
-          {all.length === 0 ? <li class="quiet">Nothing has happened yet.</li> : null}
+          {all.length === 0 ? <li class="quiet">No events yet.</li> : null}
           {[...all].reverse().map((event) => (
             <Event key={event.id} {...event} />
           ))}

@@ -22,9 +22,9 @@ const isLost = computed(() => connection.state.value === 'lost');
 const conditionText = computed(() => {
   if (!hasSnapshot.value) return 'Connecting';
   const label = healthLabels[clusterSummary.value.condition];
-  return isLost.value ? `Was ${label.toLowerCase()}` : label;
+  return isLost.value ? `Last known: ${label.toLowerCase()}` : label;
 });
-export const documentTitle = computed(() => (isLost.value ? 'No connection' : conditionText.value));
+export const documentTitle = computed(() => (isLost.value ? 'Disconnected' : conditionText.value));
 
 /** Separate signal so that screen readers announce condition changes, not every numeric update. */
 const condition = computed(() => (hasSnapshot.value ? clusterSummary.value.condition : null));
@@ -65,10 +65,10 @@ function ClusterDetails() {
   const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
   return (
     <dl class="facts">
-      <DetailItem name="ring">{ringVersion === 0 ? dash : formatCount(ringVersion)}</DetailItem>
-      <DetailItem name="epoch">{epochCounter === 0 ? dash : formatCount(epochCounter)}</DetailItem>
-      <DetailItem name="copies">{replicationFactor === 0 ? dash : replicationFactor}</DetailItem>
-      <DetailItem name="controller">
+      <DetailItem name="Ring version">{ringVersion === 0 ? dash : formatCount(ringVersion)}</DetailItem>
+      <DetailItem name="Epoch">{epochCounter === 0 ? dash : formatCount(epochCounter)}</DetailItem>
+      <DetailItem name="Replicas">{replicationFactor === 0 ? dash : replicationFactor}</DetailItem>
+      <DetailItem name="Controller">
         <span class="ending" title={controller}>
           <bdi>{controller}</bdi>
         </span>
@@ -96,8 +96,8 @@ function Banner() {
 function bannerText(): string {
   if (isLost.value) {
     return hasSnapshot.value
-      ? 'No connection to the controller: this is the last that it said. The workers serve on without it.'
-      : 'The controller does not answer. Trying again …';
+      ? 'Disconnected from the controller. Showing the last known state. Workers can serve requests without it.'
+      : 'Cannot reach the controller. Retrying…';
   }
   const isStopped = hasSnapshot.value && clusterSummary.value.condition === 'stopped';
   return isStopped ? `Controller halted: ${clusterSummary.value.waitingFor ?? ''}` : '';

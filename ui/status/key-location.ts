@@ -11,11 +11,11 @@ export type KeyLocation =
 
 export function locateKey(key: string, partitionCount: number): KeyLocation {
   if (key === '') return { type: 'none' };
-  if (partitionCount === 0) return { type: 'refused', reason: 'There is no ring yet.' };
-  if (key.includes('\0')) return { type: 'refused', reason: 'A key has no zero byte in it.' };
+  if (partitionCount === 0) return { type: 'refused', reason: 'The ring is not initialized yet.' };
+  if (key.includes('\0')) return { type: 'refused', reason: 'A key cannot contain a NUL byte.' };
   const bytes = new TextEncoder().encode(key);
   if (bytes.length > keyBytesMax) {
-    return { type: 'refused', reason: `A key has at most ${keyBytesMax} bytes, this one ${bytes.length}.` };
+    return { type: 'refused', reason: `The key is ${bytes.length} bytes long; the limit is ${keyBytesMax}.` };
   }
   return { type: 'found', partition: partitionOf(bytes, partitionCount), tag: tagOf(key) };
 }

@@ -11,13 +11,13 @@ import {
 } from './cluster-state.js';
 import { describePartition } from './state-labels.js';
 
-const hint = 'Type a key, or pick a partition on the ring. Keys with the same {tag} in braces live together.';
+const hint = 'Enter a key, or select a partition on the ring. Keys with the same {tag} share a partition.';
 
 export function KeyLookup() {
   const key = enteredKey.value;
   return (
     <form class="lookup" autocomplete="off" onSubmit={(event) => event.preventDefault()}>
-      <label for="key">Where does this key live?</label>
+      <label for="key">Locate a key</label>
       <input
         id="key"
         type="text"
@@ -32,7 +32,7 @@ export function KeyLookup() {
       <output id="key-answer" for="key">
         {describeSelection()}
       </output>
-      {keyLocation.value.type === 'found' ? <a href={`ui/${hashOf(key)}`}>Show its value</a> : null}
+      {keyLocation.value.type === 'found' ? <a href={`ui/${hashOf(key)}`}>View value</a> : null}
     </form>
   );
 }
@@ -42,7 +42,8 @@ function describeSelection(): string {
   const picked = selectedPartition.value;
   if (lookup.type === 'refused') return lookup.reason;
   if (picked === null) return hint;
-  const tag = lookup.type === 'found' && lookup.tag !== null ? ` Only its tag “${lookup.tag}” counts.` : '';
+  const tag =
+    lookup.type === 'found' && lookup.tag !== null ? ` Placed by the hash tag “${lookup.tag}”.` : '';
   return `${describePartition(picked, partitions.value[picked], workers.value)}${tag}`;
 }
 

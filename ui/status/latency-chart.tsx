@@ -5,7 +5,7 @@
  */
 import { computed } from '@preact/signals';
 import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
-import { formatCount, formatLatency as latencyText } from '../components/format.js';
+import { formatCount, formatLatency } from '../components/format.js';
 import { Card } from './card.js';
 import { snapshotTime, events, latency } from './cluster-state.js';
 import { latencyToY, latencyScale, contiguousRanges, tickLabel } from './latency-scale.js';
@@ -29,12 +29,12 @@ export function LatencyChart() {
   const figures = summarizeLatency();
   const words = figures.map(({ name, value }) => `${name} ${value}`).join(', ');
   return (
-    <Card name="latency" title="Quorum latency" note={<Figures figures={figures} />}>
+    <Card name="latency" title="Quorum write latency" note={<Figures figures={figures} />}>
       <svg
         class="chart"
         role="img"
         height={height}
-        aria-label={`Writes of the last ${minutes.value} minutes: ${words}`}
+        aria-label={`Write latency in the last ${minutes.value} minutes: ${words}`}
       >
         <LatencyAxis />
         <TimeAxis />
@@ -126,7 +126,7 @@ function Curves() {
         <path class="failed" d={barsOf(slots, max, written, all)} />
       </svg>
       <text class="middle" x="50%" y={(top + bottom) / 2}>
-        {runs.length === 0 ? 'No writes in this time' : ''}
+        {runs.length === 0 ? 'No writes in this period' : ''}
       </text>
       <text class="end" x={-6} y={strip.top + 10}>
         {slots.length === 0 ? '' : `${formatCount(Math.ceil((max * 1_000) / slotMs))}/s`}
@@ -183,11 +183,11 @@ function summarizeLatency(): Figure[] {
   const recent = slots.filter(({ slot }) => slot < current.value && slot >= current.value - figureSlots);
   const writes = recent.reduce((sum, slot) => sum + slot.writes, 0);
   const failed = slots.reduce((sum, slot) => sum + slot.failed, 0);
-  const worst = (valueOf: ValueOf) => latencyText(writes === 0 ? null : Math.max(...recent.map(valueOf)));
+  const worst = (valueOf: ValueOf) => formatLatency(writes === 0 ? null : Math.max(...recent.map(valueOf)));
   return [
     { name: 'p50', value: worst(median), stroke: 'solid' },
     { name: 'p99', value: worst(slowest), stroke: 'dashed' },
     { name: 'writes/s', value: formatCount(Math.round(writes / ((figureSlots * slotMs) / 1_000))) },
-    { name: `requests failed in ${minutes.value} min`, value: formatCount(failed) },
+    { name: `failed requests in ${minutes.value} min`, value: formatCount(failed) },
   ];
 }

@@ -32,10 +32,10 @@ export function OperationList() {
 function formatRemaining({ counts, remainingMs }: ClusterSummary): string {
   const left = Math.max(counts.total - counts.fullyReplicated, counts.moving);
   const rest = remainingMs === null ? '' : `, about ${formatDuration(remainingMs)}`;
-  return left === 0 ? '' : `${formatPartitionCount(left)} to go${rest}`;
+  return left === 0 ? '' : `${formatPartitionCount(left)} remaining${rest}`;
 }
 
 function formatIdle({ condition, waitingFor }: ClusterSummary): string {
-  if (condition === 'stopped') return 'Nothing';
-  return waitingFor === null ? 'Nothing: every replica is where it should be.' : `Waiting for ${waitingFor}`;
+  if (condition === 'stopped') return 'No operations in progress.';
+  return waitingFor === null ? 'No operations in progress.' : `Waiting for ${waitingFor}`;
 }

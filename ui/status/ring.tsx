@@ -39,7 +39,7 @@ const partitionsPerSegment = computed(() => segments.value[0]?.length ?? 1);
 
 export function Ring() {
   return (
-    <Card name="ring" title="Ring" note={noteText()}>
+    <Card name="ring" title="Hash ring" note={noteText()}>
       <Dial />
       <Legend />
       <KeyLookup />
@@ -51,11 +51,11 @@ function noteText(): string {
   if (partitions.value.length === 0) return '';
   const lanes =
     workers.value.length <= lanesMax
-      ? 'a lane for each worker, thick where it is primary'
-      : 'choose a worker to see what it holds';
+      ? 'one lane per worker; thick marks primaries'
+      : 'select a worker to see its replicas';
   return partitionsPerSegment.value === 1
     ? lanes
-    : `${lanes}; a segment is ${partitionsPerSegment.value} partitions`;
+    : `${lanes}; ${partitionsPerSegment.value} partitions per segment`;
 }
 
 function Dial() {
@@ -74,8 +74,8 @@ function Dial() {
       aria-valuetext={
         picked === null
           ? last < 0
-            ? 'There is no ring yet'
-            : 'None chosen'
+            ? 'The ring is not initialized yet'
+            : 'No partition selected'
           : describePartition(picked, partitions.value[picked], workers.value)
       }
       onKeyDown={keyPressed}
@@ -156,7 +156,7 @@ function CenterLabel() {
   if (worst === undefined) {
     return (
       <text x={center} y={center}>
-        no ring yet
+        not initialized
       </text>
     );
   }

@@ -5,7 +5,6 @@ import type {
   PartitionSnapshot,
   PartitionState,
   WorkerSnapshot,
-  WorkerState,
   OperationSnapshot,
 } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatCount, formatDuration, formatList } from '../components/format.js';
@@ -16,13 +15,13 @@ export const healthLabels: Record<ClusterHealth, string> = {
   lowReplicationFactor: 'Low replication factor',
   repairing: 'Repairing',
   unavailable: 'Unavailable',
-  stopped: 'Stopped',
-  standby: 'Standing by',
+  stopped: 'Halted',
+  standby: 'Standby',
 };
 
 export const partitionLabels: Record<PartitionState, string> = {
   full: 'fully replicated',
-  few: 'fewer than three copies',
+  few: 'fewer than three replicas',
   under: 'under-replicated',
   leaderless: 'failing over',
   noQuorum: 'without quorum',
@@ -40,15 +39,6 @@ export const partitionStates: readonly PartitionState[] = [
   'leaderless',
   'noQuorum',
 ];
-
-export const workerLabels: Record<WorkerState, string> = {
-  starting: 'starting',
-  ready: 'ready',
-  suspected: 'suspected',
-  unreachable: 'unreachable',
-  leaving: 'leaving',
-  draining: 'draining',
-};
 
 export function formatPartitionCount(value: number): string {
   return value === 1 ? '1 partition' : `${formatCount(value)} partitions`;
@@ -69,14 +59,13 @@ export function describePartition(
   found: PartitionSnapshot | undefined,
   workers: readonly Pick<WorkerSnapshot, 'id'>[],
 ): string {
-  if (found === undefined) return `Partition ${partition} is not known`;
-  const nameOf = (index: number) => workers[index]?.id ?? 'a worker that is gone';
+  if (found === undefined) return `Partition ${partition} does not exist`;
+  const nameOf = (index: number) => workers[index]?.id ?? 'a removed worker';
   const followers = found.voters.filter((index) => index !== found.primary).map(nameOf);
   const state = `${partitionLabels[found.state]}${found.moving ? ', moving' : ''}`;
   if (found.epoch === 0) return `Partition ${partition}: ${state}`;
-  const learners =
-    found.learners.length === 0 ? '' : `; being filled: ${formatList(found.learners.map(nameOf))}`;
-  const others = followers.length === 0 ? 'no backup' : `backups ${formatList(followers)}`;
+  const learners = found.learners.length === 0 ? '' : `; learners ${formatList(found.learners.map(nameOf))}`;
+  const others = followers.length === 0 ? 'no followers' : `followers ${formatList(followers)}`;
   const primary = nameOf(found.primary);
   return `Partition ${partition}: ${state}. Primary ${primary}, ${others}${learners}. Epoch ${found.epoch}.`;
 }
@@ -84,17 +73,17 @@ export function describePartition(
 export function operationTitle({ kind, worker, partitions: count }: OperationSnapshot): string {
   switch (kind) {
     case 'first':
-      return `First configuration of ${formatPartitionCount(count)}`;
+      return `Initializing ${formatPartitionCount(count)}`;
     case 'failover':
       return `Failover of ${formatPartitionCount(count)}`;
     case 'move':
-      return `Handing over ${formatPartitionCount(count)}`;
+      return `Transferring the primary of ${formatPartitionCount(count)}`;
     case 'replace':
-      return `Replacing a voter of ${formatPartitionCount(count)}`;
+      return `Replacing a replica of ${formatPartitionCount(count)}`;
     case 'copy':
       return `Copying ${formatPartitionCount(count)} to ${worker}`;
     case 'absence':
-      return `${worker} is away`;
+      return `${worker} is unavailable`;
   }
 }
 
@@ -108,13 +97,13 @@ export function operationDescription({
 }: OperationSnapshot): string {
   if (kind === 'absence') {
     const away = elapsedMs === null ? '' : `for ${formatDuration(elapsedMs)}`;
-    if (remainingMs === null) return `${away}; no other worker could take its ${formatCount(count)} replicas`;
-    if (remainingMs === 0) return `${away}; its ${formatCount(count)} replicas are rebuilt elsewhere`;
-    return `${away}; ${formatCount(count)} replicas are rebuilt elsewhere in ${formatDuration(remainingMs)}`;
+    if (remainingMs === null) return `${away}; no other worker can host its ${formatCount(count)} replicas`;
+    if (remainingMs === 0) return `${away}; rebuilding its ${formatCount(count)} replicas on other workers`;
+    return `${away}; ${formatCount(count)} replicas will be rebuilt on other workers in ${formatDuration(remainingMs)}`;
   }
   if (kind === 'copy') {
-    const lag = lagEntries === 0 ? '' : `, up to ${formatCount(lagEntries)} entries to go`;
-    return `${formatCount(done)} of ${formatCount(count)} level${lag}`;
+    const lag = lagEntries === 0 ? '' : `, up to ${formatCount(lagEntries)} entries behind`;
+    return `${formatCount(done)} of ${formatCount(count)} in sync${lag}`;
   }
   const since = elapsedMs === null ? '' : `, ${formatDuration(elapsedMs)}`;
   return `${formatCount(done)} of ${formatCount(count)} done${since}`;
@@ -135,5 +124,7 @@ export function operationProgress({
 
 /** Describes the backup status and the age of the last successful backup. `now` is the controller's time. */
 export function formatBackupStatus({ lastSuccessAtMs, message }: BackupSnapshot, now: number): string {
-  return lastSuccessAtMs === 0 ? `${message}.` : `${formatDuration(now - lastSuccessAtMs)} old. ${message}.`;
+  return lastSuccessAtMs === 0
+    ? `${message}.`
+    : `Last success ${formatDuration(now - lastSuccessAtMs)} ago. ${message}.`;
 }

@@ -26,9 +26,9 @@ export function StatusPage() {
       </a>
       <Header />
       <main class="parts">
+        <LatencyChart />
         <Ring />
         <WorkerTable />
-        <LatencyChart />
         <OperationList />
         <EventList />
       </main>
@@ -40,10 +40,10 @@ function Standby() {
   const { active, controller } = clusterSummary.value;
   return (
     <section class="card standby" aria-labelledby="standby-title">
-      <h2 id="standby-title">This operator stands by</h2>
+      <h2 id="standby-title">This operator is on standby</h2>
       <p>
-        {active === '' ? 'Another one' : active} is the active operator and sees the cluster; {controller}{' '}
-        would take over from it. To look at its page:
+        {active === '' ? 'Another pod' : active} is the active operator; {controller} takes over if it fails.
+        To open the active status page, run:
       </p>
       <pre tabindex={0} role="region" aria-label="Command that shows the page of the active operator">
         kubectl port-forward pod/{active === '' ? 'POD' : active} 7400:8080

@@ -13,7 +13,7 @@ import {
   selectWorker,
   workers,
 } from './cluster-state.js';
-import { formatBackupStatus, workerLabels } from './state-labels.js';
+import { formatBackupStatus } from './state-labels.js';
 
 /** Icon path for each worker state. */
 const glyphs: Record<WorkerState, string> = {
@@ -34,7 +34,7 @@ const titles = {
   lag: 'Lag',
   writes: 'Writes/s',
   disk: 'Disk',
-  heard: 'Heard',
+  heartbeat: 'Last heartbeat',
   restart: 'Restart',
 } as const;
 
@@ -45,7 +45,7 @@ export function WorkerTable() {
       <div class="many">
         {/* Explicit ARIA roles preserve table semantics when narrow screens use a non-table layout. */}
         <table role="table">
-          <caption class="unseen">Workers; choose one to see its lane on the ring</caption>
+          <caption class="unseen">Workers; select one to see its lane on the ring</caption>
           <thead role="rowgroup">
             <tr role="row">
               {Object.entries(titles).map(([name, title]) => (
@@ -110,7 +110,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       </Cell>
       <Cell name="state">
         <Icon path={glyphs[state]} />
-        {diskFull ? 'disk full' : workerLabels[state]}
+        {diskFull ? 'disk full' : state}
       </Cell>
       <Cell name="primaries">
         <Bar value={worker.primaries} max={max('primaries')} />
@@ -132,7 +132,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <HeartbeatCell index={index} />
       <Cell name="restart" modifier={restart.safe ? '' : 'kept'}>
         {/* A worker that is not serving can be restarted at any time. */}
-        {['unreachable', 'starting', 'leaving'].includes(state) ? dash : restart.safe ? 'safe' : 'not now'}
+        {['unreachable', 'starting', 'leaving'].includes(state) ? dash : restart.safe ? 'safe' : 'unsafe'}
       </Cell>
     </tr>
   );
@@ -156,7 +156,10 @@ function Cell({ name, modifier = '', children }: CellProps) {
 function HeartbeatCell({ index }: { index: number }) {
   const age = heartbeatAges.value[index] ?? null;
   return (
-    <Cell name="heard" modifier={age !== null && age > clusterSummary.value.heartbeatTimeoutMs ? 'late' : ''}>
+    <Cell
+      name="heartbeat"
+      modifier={age !== null && age > clusterSummary.value.heartbeatTimeoutMs ? 'late' : ''}
+    >
       {age === null ? dash : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
     </Cell>
   );
@@ -173,14 +176,14 @@ function Bar({ value, max }: { value: number; max: number }) {
 
 function formatLag({ state, behind, lagEntries }: WorkerSnapshot): string {
   if (state === 'unreachable' || state === 'starting') return dash;
-  if (behind === 0) return lagEntries === 0 ? 'level' : formatCount(lagEntries);
+  if (behind === 0) return lagEntries === 0 ? 'in sync' : formatCount(lagEntries);
   return `${formatCount(behind)} behind`;
 }
 
 function formatSummary(all: readonly WorkerSnapshot[]): string {
-  if (all.length === 0) return 'none known yet';
+  if (all.length === 0) return 'no workers yet';
   const ready = all.filter(({ state }) => state === 'ready').length;
   const missing = all.filter(({ state }) => state === 'unreachable').map(({ id }) => id);
-  const lost = missing.length === 0 ? '' : `; ${formatList(missing.slice(0, 3))} lost`;
+  const lost = missing.length === 0 ? '' : `; ${formatList(missing.slice(0, 3))} unreachable`;
   return `${ready} of ${all.length} ready${lost}`;
 }

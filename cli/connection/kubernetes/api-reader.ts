@@ -12,16 +12,16 @@ export function readKubeConfig(context: string | undefined): KubeConfig {
   try {
     config.loadFromDefault();
   } catch (error) {
-    throw new UsageError(`the kubeconfig cannot be read: ${describeError(error)}`, { cause: error });
+    throw new UsageError(`cannot read the kubeconfig: ${describeError(error)}`, { cause: error });
   }
   if (config.getCurrentCluster()?.server === fallbackServer) {
-    throw new UsageError('there is no kubeconfig: neither KUBECONFIG nor ~/.kube/config names a cluster');
+    throw new UsageError('no kubeconfig found: neither KUBECONFIG nor ~/.kube/config defines a cluster');
   }
   if (context !== undefined) config.setCurrentContext(context);
   if (config.getCurrentCluster() !== null) return config;
   const names = config.getContexts().map(({ name }) => name);
   throw new UsageError(
-    `there is no context ${JSON.stringify(config.getCurrentContext())}: --context takes ${names.join(', ')}`,
+    `context ${JSON.stringify(config.getCurrentContext())} not found; set --context to one of: ${names.join(', ')}`,
   );
 }
 
@@ -41,7 +41,7 @@ export async function readList<Item>(config: KubeConfig, path: string, timeoutMs
   } catch (cause) {
     const errorOptions = { code: 'no-kubernetes', applied: 'nothing', cause } as const;
     throw new UnavailableError(
-      `Kubernetes does not answer at ${server}: ${describeError(cause)}`,
+      `Cannot reach the Kubernetes API at ${server}: ${describeError(cause)}`,
       errorOptions,
     );
   }
@@ -50,7 +50,7 @@ export async function readList<Item>(config: KubeConfig, path: string, timeoutMs
   const errorOptions = { code: 'refused-by-kubernetes', applied: 'nothing' } as const;
   const isDenied = status === 401 || status === 403;
   throw new (isDenied ? AccessError : UnavailableError)(
-    `Kubernetes says: ${message} (${status})`,
+    `Kubernetes API error: ${message} (${status})`,
     errorOptions,
   );
 }

@@ -63,10 +63,11 @@ export async function findCluster(
     );
   const endpoints = podEndpoints(await listPods(podSelector(cluster)));
   const controllers = async () => podEndpoints(await listPods(podSelector(cluster, 'operator')));
-  if (endpoints.length === 0) throw clusterNotFoundError(`The store ${cluster} has no pods in ${location}`);
+  if (endpoints.length === 0)
+    throw clusterNotFoundError(`Cluster ${cluster} has no worker pods in ${location}`);
   const fetch = podFetch((pod, port) => connectToPod(config, { namespace, pod, port }));
   const addSelectionFlags = (command: string) => withSelectionFlags(options, command);
-  return { name: `store ${cluster} in ${location}`, endpoints, controllers, fetch, addSelectionFlags };
+  return { name: `cluster ${cluster} in ${location}`, endpoints, controllers, fetch, addSelectionFlags };
 }
 
 /**
@@ -89,9 +90,9 @@ export function withSelectionFlags(options: ClusterSelectionOptions, command: st
 function requireSingleCluster(clusters: readonly NamedObject[], location: string): string {
   const names = clusters.map(({ metadata }) => metadata.name);
   const [only] = names;
-  if (only === undefined) throw clusterNotFoundError(`There is no KvorumCluster in ${location}`);
+  if (only === undefined) throw clusterNotFoundError(`No KvorumCluster found in ${location}`);
   if (names.length === 1) return only;
-  throw new UsageError(`there are several stores in ${location}: --cluster takes ${names.join(', ')}`);
+  throw new UsageError(`found several clusters in ${location}; set --cluster to one of: ${names.join(', ')}`);
 }
 
 /** Returns the label selector for a cluster's worker pods or operator pods. */

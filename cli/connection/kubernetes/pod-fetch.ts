@@ -36,6 +36,6 @@ class PodAgent extends Agent {
 function toDeniedResponse(error: Error): Response | null {
   if (!(error instanceof PodConnectionError) || ![401, 403].includes(error.status)) return null;
   const { message, status } = error;
-  const detail = `${message}. It takes the rights to get and create pods/portforward.`;
+  const detail = `${message}. The get and create permissions on pods/portforward are required.`;
   return Response.json({ code: 'port-forward-denied', detail, applied: 'nothing' }, { status });
 }

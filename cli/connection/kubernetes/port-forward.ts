@@ -59,7 +59,7 @@ export async function connectToPod(config: KubeConfig, target: PodPort): Promise
     const { message } = error as { message?: string };
     const reason = message ?? String(error);
     const status = Number(/server response: (\d+)/.exec(reason)?.[1] ?? 0);
-    throw new PodConnectionError(`no connection to pod ${pod}: ${reason}`, status);
+    throw new PodConnectionError(`cannot connect to pod ${pod}: ${reason}`, status);
   }
 }
 
@@ -95,7 +95,7 @@ class PodStream extends Duplex {
   private close(): void {
     if (this.destroyed) return;
     if (this.readableLength > 0) this.push(null);
-    else this.destroy(new Error('The connection to the pod ended'));
+    else this.destroy(new Error('The connection to the pod was closed'));
   }
 
   override _read(): void {

@@ -1,8 +1,14 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
-import { decodeBase64 } from '../transport/base64.js';
+import { rejectLegacyOptions } from './legacy-names.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, InvalidRequestError } from '../errors.js';
-import { requestJson, unwrapCollection, buildRequestTarget, type Row } from '../transport/json-request.js';
+import {
+  requestJson,
+  unwrapCollection,
+  buildRequestTarget,
+  rowBytes,
+  type Row,
+} from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -86,8 +92,10 @@ export async function* history(
 export async function undo(
   collection: Collection<unknown>,
   key: string,
-  { to, ifMatch, ttl, owner, ...callOptions }: UndoOptions = {},
+  options: UndoOptions = {},
 ): Promise<UndoResult> {
+  rejectLegacyOptions(options);
+  const { to, ifMatch, ttl, owner, ...callOptions } = options;
   const store = unwrapCollection(collection);
   const [latest, before] = await readLatestRows(store, key, { limit: '2', ...details }, callOptions);
   if (latest === undefined) throw historyCompactedError(key);
@@ -118,19 +126,19 @@ async function restoreValue(
   store: HttpCollection<unknown>,
   key: string,
   latest: HistoryRow,
-  { value, valueBase64 = '', contentType, expiring }: HistoryRow,
+  { contentType, expiring, ...row }: HistoryRow,
   options: CallOptions & ExpiryOptions,
 ): Promise<string> {
   const hasExpiry = options.ttl !== undefined || options.owner !== undefined;
   if (!hasExpiry && expiring === true && latest.expiring !== true) {
-    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or with to restore it`;
+    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or owner to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
   const condition = latest.deleted === true ? { ifAbsent: true } : { ifMatch: latest.version };
   const expiry = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
   const call = store.buildWriteCall('PUT', key, { ...options, ...condition, ...expiry });
   if (contentType !== undefined) call.headers = { ...call.headers, 'Content-Type': contentType };
-  call.body = value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
+  call.body = rowBytes(row);
   return (await store.send(call)).version ?? '';
 }
 
@@ -176,6 +184,6 @@ async function* historyRows(
 }
 
 function historyCompactedError(key: string): InvalidRequestError {
-  const message = `The store does not remember what ${JSON.stringify(key)} had before`;
+  const message = `No earlier version of ${JSON.stringify(key)} is retained`;
   return new InvalidRequestError(message, { code: 'history-compacted', applied: 'nothing' });
 }

@@ -3,6 +3,7 @@ import type { Collection } from '../collection.js';
 import { InvalidRequestError, KvorumError, UnknownOutcomeError } from '../errors.js';
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
 import { rethrowUnsupported } from './export-keys.js';
+import { rejectLegacyOptions } from './legacy-names.js';
 import { requestJsonWrite, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -49,6 +50,7 @@ const maxRequestLength = 2 ** 20;
 const maxDeferredLength = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
 const maxSamples = 10;
+const summedFields = ['rows', 'expired', 'conflicts', 'created', 'replaced', 'unchanged', 'skipped'] as const;
 const strictFields = ['contentType', 'owner', 'expiresAt', 'notBefore', 'ifAbsent', 'ifMatch', 'ifNoneMatch'];
 
 /**
@@ -75,6 +77,7 @@ export async function importKeys(
   source: ExportSource,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
+  rejectLegacyOptions(options);
   const run = new ImportRun(unwrapCollection(collection), options);
   try {
     await run.sendAll(readExport(source, options.partial === true));
@@ -118,16 +121,14 @@ export function requirePrefix(prefix: string, lines: readonly ExportLine[]): voi
 
 class ImportRun {
   private readonly result: ImportResult = {
-    ...{
-      rows: 0,
-      expired: 0,
-      ownerMissing: 0,
-      conflicts: 0,
-      created: 0,
-      replaced: 0,
-      unchanged: 0,
-      skipped: 0,
-    },
+    rows: 0,
+    expired: 0,
+    ownerMissing: 0,
+    conflicts: 0,
+    created: 0,
+    replaced: 0,
+    unchanged: 0,
+    skipped: 0,
     sampleKeys: { created: [], replaced: [], skipped: [] },
   };
   /** Dependent rows whose owner did not exist when they were sent, by key. */
@@ -184,16 +185,7 @@ class ImportRun {
       rethrowUnsupported,
     );
     this.inFlight = [];
-    for (const name of [
-      'rows',
-      'expired',
-      'conflicts',
-      'created',
-      'replaced',
-      'unchanged',
-      'skipped',
-    ] as const)
-      this.result[name] += response[name] ?? 0;
+    for (const name of summedFields) this.result[name] += response[name] ?? 0;
     const { sampleKeys } = this.result;
     for (const name of ['created', 'replaced', 'skipped'] as const)
       sampleKeys[name] = [...sampleKeys[name], ...(response.sampleKeys?.[name] ?? [])].slice(0, maxSamples);
@@ -261,7 +253,10 @@ class ImportRun {
     if (this.inFlight.length === 0) return message;
     const rewritten = message
       .replace(/(?<=^[Ll]ine )\d+/, (number) => String(this.inFlight[Number(number) - 1]?.number ?? number))
-      .replace(/ (Nothing of it was stored|The first \d+ rows were|\d+ (rows from|more may))[^.]*\./g, '');
+      .replace(
+        / (Nothing of it was stored|No rows were stored|The first \d+ rows were|\d+ (rows from|more may))[^.]*\./g,
+        '',
+      );
     return `${rewritten}.`;
   }
 }

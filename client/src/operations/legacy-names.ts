@@ -1,21 +1,39 @@
-/**
- * Translates the JSON field names of release 0.2.0. They appear in its export files, and in the responses of
- * workers that have not been upgraded yet. Ignoring them would truncate listings and empty binary values.
- */
+/** Handles the names of release 0.2.0: translates its JSON fields, and rejects its client options. */
+import { InvalidRequestError } from '../errors.js';
 
 type Fields = Record<string, unknown>;
 
-const legacyFields = Object.entries({
+const legacyOptions = { with: 'owner', atLeast: 'minVersion', existing: 'onConflict' };
+
+/**
+ * These fields appear in export files, and in the responses of workers that have not been upgraded yet.
+ * Ignoring them would truncate listings and empty binary values.
+ */
+const legacyFields = {
   with: 'owner',
   base64: 'valueBase64',
   type: 'contentType',
   after: 'nextAfter',
   safe: 'toleratesReplicaLoss',
-});
+};
+
+/**
+ * Rejects options that have been renamed. JavaScript callers get no type error for them, and ignoring one
+ * would, for example, store a key without its owner.
+ *
+ * @throws {@link InvalidRequestError} that states the current name.
+ */
+export function rejectLegacyOptions(options: object): void {
+  for (const [former, current] of Object.entries(legacyOptions)) {
+    if ((options as Fields)[former] === undefined) continue;
+    const errorOptions = { code: 'malformed-request', applied: 'nothing' } as const;
+    throw new InvalidRequestError(`The option "${former}" was renamed to "${current}"`, errorOptions);
+  }
+}
 
 /** Renames the fields of a row in place, unless it also has the current name. Returns the row. */
 export function upgradeRow(row: Fields): Fields {
-  for (const [former, current] of legacyFields) {
+  for (const [former, current] of Object.entries(legacyFields)) {
     if (!(former in row) || current in row) continue;
     row[current] = row[former];
     Reflect.deleteProperty(row, former);

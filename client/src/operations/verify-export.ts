@@ -1,10 +1,9 @@
 /** `verifyExport`: validates an export file, and optionally compares it with a cluster. */
-import { decodeBase64 } from '../transport/base64.js';
 import { executeBatchRows, type ResultRow } from './batch-requests.js';
 import type { Collection } from '../collection.js';
 import { readExport, type ExportRow, type ExportSource } from './export-format.js';
 import { groupLines, requirePrefix } from './import-keys.js';
-import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { requestJson, unwrapCollection, buildRequestTarget, rowBytes } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -114,12 +113,8 @@ function isEqual(row: ExportRow, found: ResultRow): boolean {
     return row.deleted === true && found.status === notFoundStatus;
   if (found.status === tooLargeStatus || (row.contentType ?? '') !== (found.contentType ?? '')) return false;
   if (row.value !== undefined && found.value !== undefined) return row.value === found.value;
-  const [expected, actual] = [bytesOf(row), bytesOf(found)];
+  const [expected, actual] = [rowBytes(row), rowBytes(found)];
   return expected.length === actual.length && expected.every((byte, at) => byte === actual[at]);
-}
-
-function bytesOf({ value, valueBase64 = '' }: Pick<ExportRow, 'value' | 'valueBase64'>): Uint8Array {
-  return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
 }
 
 async function isPermanent(

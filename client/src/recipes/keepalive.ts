@@ -83,7 +83,7 @@ export async function runWithKeepalive<Result>(
 }
 
 /**
- * Returns the holding with which the work starts. The TTL counts from the first attempt of the acquisition, so
+ * Returns the timing with which the work starts. The TTL counts from the first attempt of the acquisition, so
  * retries can use it up although the last attempt has only just succeeded. It is then renewed first.
  */
 async function initialTiming({
@@ -104,7 +104,7 @@ async function initialTiming({
 
 function markLost({ workAbort, description }: KeepaliveState, cause?: unknown): void {
   workAbort.abort(
-    new LockLostError(`${description} is lost`, { code: 'lock-lost', applied: 'nothing', cause }),
+    new LockLostError(`${description} was lost`, { code: 'lock-lost', applied: 'nothing', cause }),
   );
 }
 

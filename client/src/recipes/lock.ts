@@ -120,7 +120,10 @@ async function acquireLock(
       const timeLeftMs = deadline - performance.now();
       if (timeLeftMs <= 0) {
         if (!(error instanceof ConflictError)) throw error;
-        throw new LockTimeoutError(`Another has the lock ${JSON.stringify(key)}`, error);
+        throw new LockTimeoutError(
+          `Timed out waiting for the lock ${JSON.stringify(key)}, which another client holds`,
+          error,
+        );
       }
     }
     cursor = await waitForChange(locks, key, { cursor, deadline, signal });

@@ -181,7 +181,9 @@ class Attempt<Value> implements Transaction<Value> {
 
   get(key: string): Promise<Entry<Value> | undefined> {
     if (this.writes.has(key))
-      throw invalidRequestError(`${JSON.stringify(key)} is read after it was written`);
+      throw invalidRequestError(
+        `Cannot read ${JSON.stringify(key)} after writing it in the same transaction`,
+      );
     const { store } = this;
     const read =
       this.reads.get(key) ??
@@ -218,7 +220,7 @@ class Attempt<Value> implements Transaction<Value> {
 
   private write(write: Write<Value>): void {
     if (this.writes.has(write.key))
-      throw invalidRequestError(`${JSON.stringify(write.key)} is written twice`);
+      throw invalidRequestError(`Cannot write ${JSON.stringify(write.key)} twice in one transaction`);
     this.store.keyTarget(write.key);
     this.writes.set(write.key, write);
   }

@@ -107,7 +107,7 @@ function executeOperation(table: MemoryTable, operation: Operation): object {
 
 function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryResponse {
   if ((prefix === '') !== isAll) {
-    return problemResponse(400, 'malformed-query', 'This would delete every key: say all=true if it should.');
+    return problemResponse(400, 'malformed-query', 'Specify either a prefix or all=true.');
   }
   const keys = table.keys(prefix);
   for (const key of keys) table.delete(key, table.nextVersion());
@@ -120,17 +120,17 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
   if (method === 'DELETE') return deleteKeys(table, prefix, text('all') === 'true');
   const keys = table.keys(prefix);
   if (text('count') === 'true') return okResponse({ count: keys.length });
-  const levelOf = (key: string) => {
+  const groupOf = (key: string) => {
     const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
     return at < 0 ? key : key.slice(0, at + delimiter.length);
   };
-  const names = [...new Set(keys.map(levelOf))];
+  const names = [...new Set(keys.map(groupOf))];
   if (text('reverse') === 'true') names.reverse();
   const left = names.slice(after === '' ? 0 : names.indexOf(after) + 1);
   const page = left.slice(0, Number(parameters.get('limit') ?? maxPageRows));
   const rows = page.flatMap((key): object[] => {
-    const isLevel = delimiter !== '' && key.length > prefix.length && key.endsWith(delimiter);
-    if (isLevel) return [{ prefix: key }];
+    const isCommonPrefix = delimiter !== '' && key.length > prefix.length && key.endsWith(delimiter);
+    if (isCommonPrefix) return [{ prefix: key }];
     const row = table.get(key);
     if (row === undefined) return [];
     return [{ key, ...(text('values') === 'true' ? rowFields(row) : { version: row.version }) }];

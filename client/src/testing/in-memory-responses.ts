@@ -39,7 +39,7 @@ export function problemResponse(
 export function validateKey(key: string): MemoryResponse | undefined {
   const bytes = new TextEncoder().encode(key).length;
   if (bytes > 0 && bytes <= maxKeyBytes && !key.includes('\0')) return undefined;
-  return problemResponse(400, 'malformed-key', `A key has 1 to ${maxKeyBytes} bytes and none that is zero.`);
+  return problemResponse(400, 'malformed-key', `A key must be 1 to ${maxKeyBytes} bytes, without NUL.`);
 }
 
 /** Returns the result of an increment, or an error response. */

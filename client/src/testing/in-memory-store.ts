@@ -87,7 +87,7 @@ export class MemoryStore {
 
   private read(key: string, parameters: URLSearchParams): MemoryResponse {
     const row = this.table.get(key);
-    if (row === undefined) return problemResponse(404, 'key-not-found', 'There is no value under this key.');
+    if (row === undefined) return problemResponse(404, 'key-not-found', 'Key not found.');
     const response = valueResponse(row);
     if (parameters.get('includeTtl') !== 'true' || row.expiresAtMs === Infinity) return response;
     const seconds = ((row.expiresAtMs - performance.now()) / 1_000).toFixed(3);
@@ -107,11 +107,11 @@ export class MemoryStore {
     }
     if (method === 'POST') return this.post(write, parameters, init);
     if (method === 'DELETE' && row === undefined) {
-      return problemResponse(404, 'key-not-found', 'There was nothing to delete.');
+      return problemResponse(404, 'key-not-found', 'Key not found.');
     }
     const value = toBytes(body);
     if (value.length > maxValueBytes) {
-      return problemResponse(413, 'value-too-large', `A value is at most ${maxValueBytes} bytes.`);
+      return problemResponse(413, 'value-too-large', `The value exceeds ${maxValueBytes} bytes.`);
     }
     const version = this.table.nextVersion();
     if (method === 'DELETE') {
@@ -119,7 +119,7 @@ export class MemoryStore {
       return { status: 204, headers: { 'kvorum-version': version } };
     }
     if (write.owner !== undefined && !canOwnDependents(this.table.get(write.owner))) {
-      return problemResponse(412, 'precondition-failed', 'The key that `owner` names does not exist.');
+      return problemResponse(412, 'precondition-failed', 'The owner key does not exist.');
     }
     this.table.put(key, {
       value,
@@ -144,7 +144,7 @@ export class MemoryStore {
       return text === null ? null : Number(text);
     });
     if (![by, min ?? 0, max ?? 0].every(Number.isSafeInteger)) {
-      return problemResponse(400, 'malformed-query', 'increment, min and max are whole numbers.');
+      return problemResponse(400, 'malformed-query', 'increment, min and max must be integers.');
     }
     const number = computeIncrement(row, { by: by ?? 0, min, max });
     if (typeof number !== 'number') return number;

@@ -13,12 +13,12 @@ import type { FailedAttempt } from './retry-policy.js';
 import type { ParsedResponse } from './response.js';
 
 const failureMessages: Record<FailedAttempt['type'], string> = {
-  unsendable: 'It cannot be sent: a header is not ASCII, or `fetch` blocks the port.',
-  untrusted: 'Its certificate is not trusted: the runtime has to know its CA, as by NODE_EXTRA_CA_CERTS.',
-  refused: 'No connection came about.',
-  broken: 'The connection broke before the answer was whole.',
-  dead: 'Nothing answers there.',
-  silent: 'No answer came in time.',
+  unsendable: 'Cannot send the request: a header is not ASCII, or `fetch` blocks the port.',
+  untrusted: 'The server certificate is not trusted: add its CA, for example with NODE_EXTRA_CA_CERTS.',
+  refused: 'Cannot connect.',
+  broken: 'The connection closed before the response was complete.',
+  dead: 'The server is not responding.',
+  silent: 'The request timed out.',
 };
 
 interface FailedCall {
@@ -42,9 +42,9 @@ export function toClientError(
   const isConflict = isResponse && outcome.status === 412 && (hasVersionCondition || applied === 'nothing');
   const effect = isConflict
     ? ' An earlier attempt may have deleted dependent keys.'
-    : ' The write may have been applied, or may still be.';
+    : ' The write may have been applied, or may be applied later.';
   const caveat = applied === 'unknown' ? effect : '';
-  const message = `${text}${caveat} Attempts: ${attempts}, the last at ${url}`;
+  const message = `${text}${caveat} Attempts: ${attempts}, last endpoint: ${url}`;
   const errorOptions = {
     code,
     applied,

@@ -4,7 +4,7 @@ import type { Collection, WriteOptions } from '../collection.js';
 import { InvalidRequestError } from '../errors.js';
 import { upgradeResponse } from '../operations/legacy-names.js';
 import type { ParsedResponse } from './response.js';
-import type { HttpCollection } from '../http-collection.js';
+import { validateWriteOptions, type HttpCollection } from '../http-collection.js';
 import type { Call } from './transport.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
@@ -35,7 +35,7 @@ interface FailedResult {
 /** Returns the implementation behind a collection. Throws if it was not created by `connect`. */
 export function unwrapCollection<Value>(collection: Collection<Value>): HttpCollection<Value> {
   if ('transport' in collection) return collection as HttpCollection<Value>;
-  throw new InvalidRequestError('This is no collection that connect() gave', notSent);
+  throw new InvalidRequestError('Expected a collection created by connect()', notSent);
 }
 
 const notSent = { code: 'malformed-request', applied: 'nothing' } as const;
@@ -48,7 +48,7 @@ export function buildRequestTarget(path: string, parameters: Record<string, stri
     );
     return `${path}?${given.join('&')}`;
   } catch (cause) {
-    throw new InvalidRequestError('Half a surrogate pair is no text', { ...notSent, cause });
+    throw new InvalidRequestError('A parameter contains an unpaired surrogate', { ...notSent, cause });
   }
 }
 
@@ -132,10 +132,7 @@ export function rowBytes({ value, valueBase64 = '' }: Partial<Row>): Uint8Array 
 /** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
 export function writeOptionFields(store: HttpCollection<unknown>, options: WriteOptions): WriteOptions {
   const { ifAbsent, ifMatch, ttl, owner } = options;
-  // `ifMatch: found?.version` for an absent key must not become an unconditional write.
-  if ('ifMatch' in options && typeof ifMatch !== 'string') {
-    throw new InvalidRequestError('ifMatch is no version', { ...notSent, code: 'malformed-header' });
-  }
+  validateWriteOptions(options);
   return {
     ...(ifAbsent === true ? { ifAbsent } : {}),
     ...(ifMatch === undefined ? {} : { ifMatch }),

@@ -47,7 +47,7 @@ export function parseResponse({ status, headers }: FetchResponse, body: Uint8Arr
     applied: problem?.applied ?? (status >= 300 && status < 500 ? 'nothing' : 'unknown'),
     retryAfterMs: 1_000 * (Number(headers.get('retry-after')) || 0),
     waitedMs: 1_000 * (Number(headers.get('kvorum-waited-seconds')) || 0),
-    detail: problem?.detail ?? 'This is no answer of a store.',
+    detail: problem?.detail ?? 'The response is not from Kvorum.',
     requestId: headers.get('x-request-id') ?? undefined,
     version,
     contentType: headers.get('content-type') ?? undefined,

@@ -73,8 +73,8 @@ const certificateError = /CERT|certificate|LEAF_SIGNATURE/;
 const identity = (response: ParsedResponse) => response;
 const silent: FailedAttempt = { type: 'silent' };
 // These count as `refused` because no request was sent.
-const noToken: FailedAttempt = { type: 'refused', cause: new Error('No token came') };
-const tooLate: FailedAttempt = { type: 'refused', cause: new Error('No time was left') };
+const noToken: FailedAttempt = { type: 'refused', cause: new Error('The token function timed out') };
+const tooLate: FailedAttempt = { type: 'refused', cause: new Error('The request timed out') };
 
 export class Transport {
   private endpoint: number;
@@ -251,7 +251,10 @@ export class Transport {
 export function createCountdown(limitMs: number, isWrite: boolean): () => number {
   // NaN, for example from a missing setting, would disable the limit.
   if (typeof limitMs !== 'number' || !(limitMs >= 0)) {
-    throw new InvalidRequestError('timeoutMs is no time', { code: 'malformed-timeout', applied: 'nothing' });
+    throw new InvalidRequestError('timeoutMs must be a non-negative number', {
+      code: 'malformed-timeout',
+      applied: 'nothing',
+    });
   }
   const [monotonic, wall] = [performance.now(), Date.now()];
   return () => {

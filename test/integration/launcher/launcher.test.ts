@@ -49,7 +49,7 @@ describe('the launcher', () => {
     const status = await first.untilFullyReplicated();
     expect(status.workers.map(({ id }) => id)).toEqual(['worker-1', 'worker-2', 'worker-3']);
     await until('the welcome', () => first.output.includes('/v1/kv/greeting'));
-    const page = /See it live: (\S+)/.exec(first.output)?.[1] ?? '';
+    const page = /Status page: (\S+)/.exec(first.output)?.[1] ?? '';
     expect(await (await fetch(page)).text()).toContain('<title>Kvorum</title>');
     for (let key = 0; key < 20; key += 1) await put(first, 1 + (key % 3), `key-${key}`, `value ${key}`);
     const pids = await first.pids();
@@ -81,10 +81,10 @@ describe('the launcher', () => {
     expect(await second.exited).toBe(0);
     const other = await start(['--workers', '3', '--partitions', '16']);
     expect(await other.exited).toBe(2);
-    expect(other.errors).toContain('holds a cluster of 8 partitions, which cannot become 16');
+    expect(other.errors).toContain('contains a cluster with 8 partitions, which cannot be changed to 16');
     const fewer = await start(['--workers', '2']);
     expect(await fewer.exited).toBe(2);
-    expect(fewer.errors).toContain('--workers gives only 2 workers');
+    expect(fewer.errors).toContain('but --workers is 2');
   });
 
   it('restarts killed processes, and leaves no orphans when it is killed itself', async () => {
@@ -99,7 +99,7 @@ describe('the launcher', () => {
     });
     await launcher.untilFullyReplicated();
     expect(await get(launcher, 2, 'kept')).toBe('value');
-    expect(launcher.output).toContain('was ended by SIGKILL; starts again soon');
+    expect(launcher.output).toContain('killed by SIGKILL; restarting');
     const pids = await launcher.pids();
     launcher.signal('SIGKILL');
     await until('the end of the children', () => !pids.some(isRunning));
@@ -110,7 +110,7 @@ describe('the launcher', () => {
     const before = await launcher.untilFullyReplicated();
     const victim = before.workers[2]?.pid ?? 0;
     process.kill(victim, 'SIGKILL');
-    await until('the line', () => /worker-3 .*was ended by SIGKILL\n/.test(launcher.output));
+    await until('the line', () => /worker-3 .*killed by SIGKILL\n/.test(launcher.output));
     await until('a write', async () => {
       const request = { method: 'PUT', body: 'x' };
       return (await fetch(`${launcher.url(1)}/v1/kv/after`, request)).status < 300;
@@ -129,7 +129,7 @@ describe('the launcher', () => {
     started.push(again);
     expect(await again.exited).toBe(2);
     expect(again.errors).toContain(
-      `127.0.0.1:${launcher.port + 22} is in use by another process (needed for worker-2, for its peers)`,
+      `127.0.0.1:${launcher.port + 22} is in use by another process (needed for worker-2 peer connections)`,
     );
     await new Promise((resolve) => taken.close(resolve));
   });

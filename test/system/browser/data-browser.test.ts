@@ -79,7 +79,7 @@ describeWith('chromium')('the data browser', () => {
     await page.getByRole('link', { name: '42' }).click();
     await shown(page).getByText('"name": "Ada"').waitFor();
     await button(page, 'History').click();
-    await page.getByText('is there now').waitFor();
+    await page.getByText('current', { exact: true }).waitFor();
     expect(await watched.axeViolations()).toEqual([]);
     await button(page, 'Edit').click();
     expect(await watched.axeViolations()).toEqual([]);
@@ -105,7 +105,7 @@ describeWith('chromium')('the data browser', () => {
 
   it('lists 100 keys per page and shows concurrent writes', async () => {
     const { page } = await openBrowser('#in=many%2F');
-    await page.getByText('100, and more follow').waitFor();
+    await page.getByText('Showing 100 entries').waitFor();
     await page.getByRole('link', { name: 'Next 100' }).click();
     await page.getByRole('link', { name: '129' }).waitFor();
     expect(await page.evaluate('scrollY')).toBe(0);
@@ -143,9 +143,9 @@ describeWith('chromium')('the data browser', () => {
     await shown(page).getByText('one').waitFor();
     await button(page, 'Delete').click();
     await button(page, 'Delete').click();
-    await page.getByText('The key is deleted.').waitFor();
+    await page.getByText('Key deleted.').waitFor();
     expect(await valueOf('notes/first')).toBeNull();
-    await button(page, 'Put it back').click();
+    await button(page, 'Undo delete').click();
     await shown(page).getByText('one').waitFor();
     await button(page, 'History').click();
     await page
@@ -166,7 +166,7 @@ describeWith('chromium')('the data browser', () => {
     await button(page, 'Edit').click();
     await page.getByLabel('Value', { exact: true }).fill('mine');
     await put('shared', 'theirs');
-    await page.getByText('Somebody has changed this value meanwhile').waitFor();
+    await page.getByText('Another client changed this value').waitFor();
     await button(page, 'Save').click();
     await page.getByText('theirs').waitFor();
     await page.getByText('mine').waitFor();
@@ -179,7 +179,7 @@ describeWith('chromium')('the data browser', () => {
     await button(page, 'Delete').click();
     await put('shared', 'newer');
     await button(page, 'Delete').click();
-    await page.getByText('Somebody has changed the key meanwhile').waitFor();
+    await page.getByText('Another client changed this key').waitFor();
     await button(page, 'Keep current value').click();
     await shown(page).getByText('newer').waitFor();
     expect(await valueOf('shared')).toBe('newer');
@@ -204,9 +204,9 @@ describeWith('chromium')('the data browser', () => {
     await button(page, 'Edit').click();
     await page.getByLabel('Value', { exact: true }).fill('mine');
     release();
-    await page.getByText('Somebody has changed this value meanwhile').waitFor();
+    await page.getByText('Another client changed this value').waitFor();
     await button(page, 'Save').click();
-    await page.getByText('Nothing was stored').waitFor();
+    await page.getByText('Your change was not saved').waitFor();
     expect(await valueOf('raced')).toBe('theirs');
   });
 
@@ -259,11 +259,11 @@ describeWith('chromium')('the data browser', () => {
 
   it('links to the status page and back', async () => {
     const { page } = await openBrowser(addressOf('users/42'));
-    await page.getByRole('link', { name: 'on the ring' }).click();
+    await page.getByRole('link', { name: 'View on ring' }).click();
     const { partition } = await cluster.explain('users%2F42');
     await page.getByText(new RegExp(`^Partition ${partition}: `)).waitFor();
     expect(await page.inputValue('#key')).toBe('users/42');
-    await page.getByRole('link', { name: 'Show its value' }).click();
+    await page.getByRole('link', { name: 'View value' }).click();
     await shown(page).getByText('"name": "Ada"').waitFor();
   });
 });

@@ -80,9 +80,9 @@ describeWith('chromium')('the data browser with TLS required and access control 
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
     expect(await watched.axeViolations()).toEqual([]);
     await enter(page, generateToken());
-    await page.getByText('The store does not know this token').waitFor();
+    await page.getByText('The token is invalid').waitFor();
     await enter(page, reader);
-    await page.getByText('These are the places that you may read.').waitFor();
+    await page.getByText('Showing only the keys and prefixes that you can read.').waitFor();
     await page.getByRole('link', { name: 'shop/' }).click();
     await page.getByRole('link', { name: '1' }).click();
     await shown(page).getByText('tea').waitFor();
@@ -112,7 +112,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     gate.adopt(compileFilePolicy([grantOf('shop', next, ['read', 'write'])]));
     try {
       await button(page, 'Save').click();
-      await page.getByText('The store does not know this token').waitFor();
+      await page.getByText('The token is invalid').waitFor();
       await enter(page, next);
       await button(page, 'Save').click();
       await shown(page).getByText('a long text').waitFor();

@@ -58,13 +58,13 @@ describeWith('chromium')('the status page of an operator without a cluster', () 
         viewport: { width: 390, height: 844 },
       });
       const { page } = watched;
-      await page.getByRole('heading', { name: 'This operator stands by' }).waitFor();
+      await page.getByRole('heading', { name: 'This operator is on standby' }).waitFor();
       await page.getByText(`kubectl port-forward pod/${other} 7400:8080`).waitFor();
       expect(await page.getByRole('slider').count()).toBe(0);
       expect(await watched.axeViolations()).toEqual([]);
       active = controller;
       await page.locator('body[data-condition="starting"]').waitFor();
-      await page.getByText('no ring yet').waitFor();
+      await page.getByText('not initialized', { exact: true }).waitFor();
       expect(await page.locator('#phase').innerText()).toBe('waiting for the KvorumCluster object');
       expect(await watched.axeViolations()).toEqual([]);
       expect(await watched.policyViolations()).toEqual([]);

@@ -24,7 +24,7 @@ describeWith('chromium')('the status page', () => {
     ['light', 1_440],
     ['dark', 390],
   ] as const)(
-    'is accessible and does not overflow in any state, in the %s theme at %d px',
+    'is accessible, does not overflow and shows latency without scrolling, in the %s theme at %d px',
     async (colorScheme, width) => {
       const watched = await WatchedPage.open(browser, server.url, {
         colorScheme,
@@ -40,6 +40,8 @@ describeWith('chromium')('the status page', () => {
           .waitFor();
         const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
         expect([name, overflow, await watched.axeViolations()]).toEqual([name, 0, []]);
+        const chart = await page.getByRole('region', { name: 'Quorum write latency' }).boundingBox();
+        expect(chart === null ? Infinity : chart.y + chart.height).toBeLessThan(700);
       }
       expect([...watched.consoleErrors, ...(await watched.policyViolations())]).toEqual([]);
       await watched.close();

@@ -86,7 +86,7 @@ describeWith('chromium')('the status page', () => {
     const { width = 0, height = 0 } = (await dial.boundingBox()) ?? {};
     // There is no partition at the center.
     await dial.click({ position: { x: width / 2, y: height / 2 } });
-    await page.getByText('Type a key, or pick a partition').waitFor();
+    await page.getByText('Enter a key, or select a partition').waitFor();
     expect(await page.inputValue('#key')).toBe('');
     await page.fill('#key', 'greeting');
     await dial.click({ position: { x: width - 12, y: height / 2 } });
@@ -148,7 +148,7 @@ describeWith('chromium')('the status page', () => {
       .waitFor({ timeout: waitMs });
     await page
       .getByRole('region', { name: 'In progress' })
-      .getByText(`${primary} is away`)
+      .getByText(`${primary} is unavailable`)
       .waitFor({ timeout: waitMs });
     await page.locator('.work[data-kind="copy"]').first().waitFor({ timeout: waitMs });
     await events
@@ -171,9 +171,9 @@ describeWith('chromium')('the status page', () => {
     const pid = await cluster.controllerPid();
     process.kill(pid, 'SIGSTOP');
     await page.locator('body[data-link="lost"]').waitFor({ timeout: waitMs });
-    await page.getByText('No connection to the controller').waitFor();
+    await page.getByText('Disconnected from the controller').waitFor();
     process.kill(pid, 'SIGCONT');
     await page.locator('body[data-link="live"]').waitFor({ timeout: waitMs });
-    await page.getByText('No connection to the controller').waitFor({ state: 'hidden' });
+    await page.getByText('Disconnected from the controller').waitFor({ state: 'hidden' });
   });
 });

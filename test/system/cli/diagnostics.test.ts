@@ -34,33 +34,33 @@ describe('status findings', () => {
   });
 
   it.each([
-    { partitions: { total: 0 }, usable: false, fails: 'no key can be used yet' },
+    { partitions: { total: 0 }, usable: false, problem: 'no keys are available yet' },
     {
       partitions: { withoutQuorum: 2, underReplicated: 5 },
       usable: false,
-      fails: '2 of 8 partitions can be neither',
+      problem: '2 of 8 partitions have no quorum',
     },
-    { partitions: { underReplicated: 5 }, usable: true, fails: '5 of 8 partitions lack a copy' },
-  ])('reports the most severe problem: $fails', ({ partitions, usable, fails }) => {
+    { partitions: { underReplicated: 5 }, usable: true, problem: '5 of 8 partitions are under-replicated' },
+  ])('reports the most severe problem: $fails', ({ partitions, usable, problem }) => {
     const status = statusOf(partitions, worker('worker-1'), worker('worker-2', 'unreachable'));
     expect(isClusterAvailable(status)).toBe(usable);
     expect(diagnoseStatus(status)).toEqual([
       {
-        fails: expect.stringContaining(fails),
-        awaits: 'what is awaited',
-        next: 'tail -n 20 kvorum-data/logs/worker-2.log',
+        problem: expect.stringContaining(problem),
+        waitingFor: 'what is awaited',
+        nextStep: 'tail -n 20 kvorum-data/logs/worker-2.log',
       },
     ]);
   });
 
   it('suggests kubectl for a worker that runs in a pod', () => {
     const status = statusOf({ withoutQuorum: 8 }, worker('kv-worker-1', 'unreachable'));
-    expect(diagnoseStatus(status)).toMatchObject([{ next: 'kubectl describe pod kv-worker-1' }]);
+    expect(diagnoseStatus(status)).toMatchObject([{ nextStep: 'kubectl describe pod kv-worker-1' }]);
   });
 
   it('reports a low replication factor and full disks even if every key is readable', () => {
     const status = statusOf({ lowReplicationFactor: 8 }, worker('worker-1', 'ready', true));
-    expect(diagnoseStatus(status).map(({ next }) => next)).toEqual([
+    expect(diagnoseStatus(status).map(({ nextStep }) => nextStep)).toEqual([
       expect.stringMatching(/^kvorum start /),
       'df -h',
     ]);
@@ -85,10 +85,10 @@ describe('explain findings', () => {
     expect(diagnoseKey(explained(true, true, true, true))).toEqual([]);
     const one = explained(false, true, false, true);
     expect(isWritable(one)).toBe(true);
-    expect(diagnoseKey(one)).toMatchObject([{ awaits: 'worker-2 to return, or to be replaced' }]);
+    expect(diagnoseKey(one)).toMatchObject([{ waitingFor: 'worker-2 to return or to be replaced' }]);
     const two = explained(false, true, false, false);
     expect(isWritable(two)).toBe(false);
-    expect(diagnoseKey(two)).toMatchObject([{ fails: expect.stringContaining('neither read nor written') }]);
-    expect(diagnoseKey(explained(false, true, true))).toMatchObject([{ next: 'kvorum status' }]);
+    expect(diagnoseKey(two)).toMatchObject([{ problem: expect.stringContaining('the key is unavailable') }]);
+    expect(diagnoseKey(explained(false, true, true))).toMatchObject([{ nextStep: 'kvorum status' }]);
   });
 });

@@ -86,7 +86,9 @@ describe('a cluster in Kubernetes', () => {
   it('prints the status from a worker and suggests a next command for the same cluster', async () => {
     const { code, stdout } = await run(['status', '-n', 'two', '--cluster', 'second']);
     expect(code).toBe(0);
-    expect(stdout.toString()).toContain('next:   kvorum --kube --namespace two --cluster second status\n');
+    expect(stdout.toString()).toContain(
+      'next step:   kvorum --kube --namespace two --cluster second status\n',
+    );
   });
 
   it('keeps serving the web UI at one address while pods are deleted', async () => {

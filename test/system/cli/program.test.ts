@@ -52,7 +52,7 @@ describe('kvorum', () => {
 
   it('`unquarantine` exits with 2 if the directory has no quarantined data', async () => {
     const { code, stderr } = await kvorum(['unquarantine', import.meta.dirname, '7']);
-    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('number 7') });
+    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('store 7 not found') });
   });
 
   it('`start` runs the same launcher as `npm start`, with the same options', async () => {

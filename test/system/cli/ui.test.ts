@@ -72,6 +72,6 @@ it('exits with 3 if the cluster is unreachable', async () => {
   const gone = await new RunningApi().start();
   await gone.stop();
   const ended = await kvorum(['ui', '--no-open', '--endpoint', gone.url(''), '--timeout', '5s']);
-  expect(ended).toMatchObject({ code: 3, stderr: expect.stringContaining('Nothing answers') });
+  expect(ended).toMatchObject({ code: 3, stderr: expect.stringContaining('No response from') });
   expect((await kvorum(['ui', '--port', 'x'])).code).toBe(2);
 });

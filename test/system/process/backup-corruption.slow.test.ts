@@ -333,7 +333,7 @@ describe('command line', () => {
     expect(await kvorum('verify', directory, '--restore')).toEqual(printing(1, options));
     const at = new Date(archives.encrypted.files['log segment'].intactMs).toISOString();
     expect(await kvorum('verify', directory, '--restore', ...options.split(' '))).toEqual(
-      printing(0, `can be restored: the store at ${at}`),
+      printing(0, `can be restored: recovery point ${at}`),
     );
   });
 

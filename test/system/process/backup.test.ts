@@ -95,7 +95,7 @@ it('captures a consistent point in time, with all earlier writes and no later on
   await writing;
   expect(created).toMatchObject({
     code: 0,
-    output: expect.stringContaining('good: the store as it was at') as unknown,
+    output: expect.stringContaining('backup completed: recovery point') as unknown,
   });
   const rows = await rowsIn(place);
   expect(rows.size).toBeGreaterThanOrEqual(before);

@@ -8,7 +8,7 @@ import { Recorder } from './recorder.js';
 import { underLoad } from './under-load.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
-const promise = /nothing is lost:\n\n {2}kill -9 (\d+)/;
+const promise = /No data is lost:\n\n {2}kill -9 (\d+)/;
 jest.setTimeout(600_000);
 let cluster: ProcessCluster | null = null;
 
@@ -26,7 +26,7 @@ it('grows from one replica to three under load, and reports its fault tolerance 
   const recorder = new Recorder(partitions.total);
   for (const key of keys) await recorder.put(running.workerUrl(0), key);
   await eventually('the welcome', () =>
-    Promise.resolve(running.output.includes('Three copies take three workers.') || undefined),
+    Promise.resolve(running.output.includes('Three replicas require at least three workers.') || undefined),
   );
   expect(running.output).not.toMatch(promise);
   expect(await running.interrupt()).toBe(0);

@@ -71,7 +71,7 @@ async function restored(): Promise<ProcessCluster> {
     for (const word of [/locate the backup/, /to load/, /majority/])
       expect(await runUntil(word, 'cli/local/restore.js', ...from)).toMatchObject({ code: null });
     const { code, output } = await run('cli/local/restore.js', ...from);
-    expect([code, output]).toEqual([0, expect.stringContaining('holds the store')]);
+    expect([code, output]).toEqual([0, expect.stringContaining('Restored the cluster into')]);
   });
 }
 
@@ -108,7 +108,7 @@ describe('restore after total cluster loss', () => {
     const tried = await run('cli/main.js', ...test, '--backup-identity', path.join(directory, 'key.txt'));
     expect([tried.code, tried.output]).toEqual([0, expect.stringContaining('can be restored')]);
     const locked = await run('cli/main.js', ...test);
-    expect([locked.code, locked.output]).toEqual([1, expect.stringContaining('not restored')]);
+    expect([locked.code, locked.output]).toEqual([1, expect.stringContaining('test restore failed')]);
 
     const cluster = await restored();
     const found = new Map<string, string | null>();
@@ -171,7 +171,7 @@ describe('restore after total cluster loss', () => {
       start(async (data) => {
         const args = ['--from', to, '--data-dir', data, '--workers', '4', ...more];
         const { code, output } = await run('cli/local/restore.js', ...args);
-        expect([code, output]).toEqual([0, expect.stringContaining('holds the store')]);
+        expect([code, output]).toEqual([0, expect.stringContaining('Restored the cluster into')]);
       });
     const latest = await restore();
     const found = new Map<string, string | null>();
@@ -203,7 +203,10 @@ describe('restore after total cluster loss', () => {
     const cluster = await start();
     const from = ['--from', path.join(directory, 'nothing')];
     const rejected = await run('cli/local/restore.js', ...from, '--data-dir', cluster.directory);
-    expect(rejected).toMatchObject({ code: 2, output: expect.stringContaining('holds a store') });
+    expect(rejected).toMatchObject({
+      code: 2,
+      output: expect.stringContaining('already contains a cluster'),
+    });
     const missing = await run('cli/local/restore.js', ...from, '--data-dir', path.join(directory, 'new'));
     expect(missing).toMatchObject({ code: 1, output: expect.stringContaining('Nothing was restored') });
   });

@@ -59,8 +59,10 @@ describe('the replication factor of a data directory', () => {
   });
 
   it('rejects a start with fewer workers than replicas', () => {
-    expect(agreed({}, { workers: 2 })).toMatch(/^here holds 3 replicas, --workers gives only 2 workers/);
-    expect(agreed({}, { replicationFactor: 5 })).toMatch(/^--replication-factor asks for 5 replicas/);
+    expect(agreed({}, { workers: 2 })).toMatch(
+      /^the cluster in here requires 3 replicas, but --workers is 2/,
+    );
+    expect(agreed({}, { replicationFactor: 5 })).toMatch(/^--replication-factor requires 5 replicas/);
     expect(agreed({}, { workers: 2, replicationFactor: 2 })).toMatchObject({ replicationFactor: 2 });
   });
 });
@@ -68,7 +70,9 @@ describe('the replication factor of a data directory', () => {
 describe('the partition count of a data directory', () => {
   it('is fixed once data exists, but not by a start that wrote none', () => {
     expect(agreed({ partitions: 8 }, {})).toMatchObject({ partitions: 8 });
-    expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(/8 partitions, which cannot become 16/);
+    expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(
+      /8 partitions, which cannot be changed to 16/,
+    );
     expect(agreed({ partitions: 8 }, { partitions: 16 }, false)).toMatchObject({ partitions: 16 });
     expect(agreed({ partitions: 8 }, {}, false)).toMatchObject({ partitions: 256, clusterId: 'c' });
   });

@@ -40,13 +40,15 @@ describe('the data directory of a restore', () => {
   it('resumes only with the same backup, and rejects a restore once the cluster exists', () => {
     recordRestoreSource(directory, 'one');
     makeWorkers(4);
-    expect(() => checkRestore(directory, 'another')).toThrow('begun from another backup');
+    expect(() => checkRestore(directory, 'another')).toThrow('unfinished restore of another backup');
     makeRing();
     expect(() => checkRestore(directory, 'one')).not.toThrow();
     const data = DataDirectory.open(directory, unspecified, { partitions: 256, workers: 4 });
     data.markRestored();
     data.close();
-    expect(() => checkRestore(directory, 'one')).toThrow('holds a store: choose a new folder');
+    expect(() => checkRestore(directory, 'one')).toThrow(
+      'already contains a cluster: choose a new directory',
+    );
   });
 });
 
@@ -65,7 +67,7 @@ describe('a data directory', () => {
     expect(opened({ partitions: 16 })).toMatchObject({ partitions: 16, clusterId });
     makeWorkers(3);
     expect(() => opened({ partitions: 8 })).toThrow(
-      'holds a cluster of 16 partitions, which cannot become 8',
+      'contains a cluster with 16 partitions, which cannot be changed to 8',
     );
     expect(opened()).toMatchObject({ partitions: 16 });
   });
@@ -98,7 +100,7 @@ describe('a data directory', () => {
 
   it('is rejected if cluster.json is corrupt and there is no ring', () => {
     writeFileSync(path.join(directory, 'cluster.json'), '');
-    expect(() => opened()).toThrow('cluster.json is damaged: put it back, or choose another folder');
+    expect(() => opened()).toThrow('cluster.json is corrupt: restore the file, or choose another directory');
   });
 
   it('keeps a replication factor above the default if only the ring records it', () => {

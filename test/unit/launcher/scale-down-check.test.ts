@@ -26,11 +26,11 @@ describe('a start with fewer workers', () => {
 
   it('lists the workers without which partitions would be unavailable', () => {
     const message = checkScaleDown(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
-    expect(message).toContain('--workers 3 leaves out worker-4, worker-5, without which 1 of 3 partitions');
+    expect(message).toContain('--workers 3 omits worker-4, worker-5, without which 1 of 3 partitions');
   });
 
   it('never omits one of two replicas, or the only replica', () => {
-    expect(checkScaleDown(ringOn([3, 4]), firstThree)).toContain('leaves out worker-4');
-    expect(checkScaleDown(ringOn([4]), firstThree)).toContain('leaves out worker-4');
+    expect(checkScaleDown(ringOn([3, 4]), firstThree)).toContain('omits worker-4');
+    expect(checkScaleDown(ringOn([4]), firstThree)).toContain('omits worker-4');
   });
 });

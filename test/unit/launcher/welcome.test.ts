@@ -14,8 +14,8 @@ describe('the welcome message', () => {
   it('suggests killing a worker when that is safe', () => {
     const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
     const text = formatWelcome(processes(4), view, 'here');
-    expect(text).toContain('nothing is lost:\n\n  kill -9 101\n');
-    expect(text).not.toContain('three copies');
+    expect(text).toContain('No data is lost:\n\n  kill -9 101\n');
+    expect(text).not.toContain('three replicas');
   });
 
   it.each([
@@ -23,14 +23,19 @@ describe('the welcome message', () => {
       1,
       'only 1 replica of each partition',
       null,
-      /only 1 replica of each partition\. Three copies take three/,
+      /only 1 replica of each partition\. Three replicas require/,
     ],
-    [4, 'only 2 replicas of each partition', null, /Start it with --replication-factor 0 to have three\./],
-    [4, '256 partitions under-replicated', 'replicas', /three copies: 256 partitions under-replicated\.\n/],
+    [
+      4,
+      'only 2 replicas of each partition',
+      null,
+      /Restart with --replication-factor 0 to use the default of three\./,
+    ],
+    [4, '256 partitions under-replicated', 'replicas', /three replicas: 256 partitions under-replicated\.\n/],
   ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {
     const text = formatWelcome(processes(workers), { message, waitingFor, isFullyReplicated: false }, 'here');
     expect(text).toMatch(expected);
-    expect(text).not.toContain('nothing is lost');
+    expect(text).not.toContain('No data is lost');
   });
 
   it('adds a bearer token to the examples when access control is enabled', () => {
@@ -53,6 +58,6 @@ describe('the welcome message', () => {
   });
 
   it('is followed by the suggestion to kill a worker once there are three replicas', () => {
-    expect(formatFullyReplicatedNotice(processes(3))).toContain('nothing is lost:\n\n  kill -9 101');
+    expect(formatFullyReplicatedNotice(processes(3))).toContain('No data is lost:\n\n  kill -9 101');
   });
 });

@@ -92,7 +92,7 @@ describe('the key lookup', () => {
     expect(locateKey('', 256)).toEqual({ type: 'none' });
     expect(locateKey('é'.repeat(513), 256)).toMatchObject({ type: 'refused' });
     expect(locateKey('é'.repeat(512), 256)).toMatchObject({ type: 'found' });
-    expect(locateKey('key', 0)).toEqual({ type: 'refused', reason: 'There is no ring yet.' });
+    expect(locateKey('key', 0)).toEqual({ type: 'refused', reason: 'The ring is not initialized yet.' });
   });
 });
 
@@ -152,12 +152,12 @@ describe('text formatting', () => {
 
   it('describes work in progress', () => {
     const work = { kind: 'absence', worker: 'b', partitions: 64, done: 0, lagEntries: 0 } as const;
-    expect(operationTitle({ ...work, elapsedMs: 1_000, remainingMs: 59_000 })).toBe('b is away');
+    expect(operationTitle({ ...work, elapsedMs: 1_000, remainingMs: 59_000 })).toBe('b is unavailable');
     expect(operationDescription({ ...work, elapsedMs: 12_000, remainingMs: 48_000 })).toBe(
-      'for 12 s; 64 replicas are rebuilt elsewhere in 48 s',
+      'for 12 s; 64 replicas will be rebuilt on other workers in 48 s',
     );
     expect(operationDescription({ ...work, elapsedMs: 12_000, remainingMs: null })).toContain(
-      'no other worker could take',
+      'no other worker can host',
     );
     expect(operationProgress({ ...work, elapsedMs: 15_000, remainingMs: 45_000 })).toBe(0.25);
     const copy = {
@@ -169,7 +169,7 @@ describe('text formatting', () => {
       done: 16,
     } as const;
     expect([operationTitle(copy), operationDescription(copy), operationProgress(copy)]).toEqual([
-      ...['Copying 64 partitions to d', '16 of 64 level', 0.25],
+      ...['Copying 64 partitions to d', '16 of 64 in sync', 0.25],
     ]);
   });
 
@@ -179,9 +179,9 @@ describe('text formatting', () => {
       ...{ state: 'under', moving: true, epoch: 7, primary: 1, voters: [0, 1, 2], learners: [3] },
     };
     expect(describePartition(0, found, workers)).toBe(
-      'Partition 0: under-replicated, moving. Primary b, backups a and c; being filled: d. Epoch 7.',
+      'Partition 0: under-replicated, moving. Primary b, followers a and c; learners d. Epoch 7.',
     );
-    expect(describePartition(9, undefined, workers)).toBe('Partition 9 is not known');
+    expect(describePartition(9, undefined, workers)).toBe('Partition 9 does not exist');
   });
 
   it('shows the age of the latest backup and formats timestamps', () => {
@@ -193,7 +193,7 @@ describe('text formatting', () => {
       recoveryWindow: null,
     } as const;
     expect(formatBackupStatus({ ...backup, lastSuccessAtMs: now - 7_200_000 }, now)).toBe(
-      '2 h old. All is well.',
+      'Last success 2 h ago. All is well.',
     );
     expect(formatBackupStatus({ ...backup, lastSuccessAtMs: 0 }, now)).toBe('All is well.');
     expect(formatTime(now - 60_000, now)).toBe('02:59:40');

@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { Icon } from '../components/layout.js';
 import { currentRoute } from './router.js';
 import { startNewKey, keyList, filterByPrefix } from './app-state.js';
-import { pageSize, type KeyPage, type Row } from './folder-list.js';
+import { pageSize, type KeyPage, type Row } from './key-list.js';
 import { KeyText } from './key-text.js';
 import { formatRoute, buildBreadcrumbs, parentPrefix } from './route.js';
 import { identity, rules } from './session.js';
@@ -53,7 +53,7 @@ function mayCreate(): boolean {
 function Breadcrumbs({ prefix }: { prefix: string }) {
   const crumbs = buildBreadcrumbs(prefix);
   return (
-    <nav class="crumbs" aria-label="Folders">
+    <nav class="crumbs" aria-label="Breadcrumbs">
       {crumbs.map((crumb) => (
         <a
           key={crumb.prefix}
@@ -117,7 +117,11 @@ function Rows({ page }: { page: KeyPage }) {
   const { rows, prefix, after, isPartial } = page;
   if (rows.length === 0) {
     return (
-      <p class="quiet empty">{isPartial ? 'You may read no keys here.' : 'No keys match this prefix.'}</p>
+      <p class="quiet empty">
+        {isPartial
+          ? 'You do not have permission to read keys with this prefix.'
+          : 'No keys match this prefix.'}
+      </p>
     );
   }
   // Make the list a single tab stop, so that reaching the value does not take 100 Tab presses.
@@ -175,7 +179,7 @@ function RowLink({ row, prefix, after, isChanged, isTabStop }: RowLinkProps) {
       <span class="key">
         <KeyText text={elideMiddle(key.length > inside ? key.slice(inside) : key, maxNameLength)} />
       </span>
-      {isChanged ? <span key={version} class="changed" title="changed while you look" /> : null}
+      {isChanged ? <span key={version} class="changed" title="Changed since this page was opened" /> : null}
     </a>
   );
 }
@@ -193,7 +197,9 @@ function moveFocus(event: KeyboardEvent): void {
 }
 
 function Pagination({ page: { rows, prefix, after, next, isPartial } }: { page: KeyPage }) {
-  const note = isPartial ? 'These are the places that you may read.' : countText(rows.length, next);
+  const note = isPartial
+    ? 'Showing only the keys and prefixes that you can read.'
+    : countText(rows.length, next);
   return (
     <div class="more">
       <p class="note" role="status">
@@ -219,6 +225,6 @@ function toTop(): void {
 }
 
 function countText(count: number, next: string | undefined): string {
-  if (next !== undefined) return `${count}, and more follow`;
+  if (next !== undefined) return `Showing ${count} entries`;
   return count === 0 ? '' : count === 1 ? '1 entry' : `${count} entries`;
 }
