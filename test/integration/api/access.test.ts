@@ -70,7 +70,7 @@ describe('a worker with access control', () => {
     expect(problem.detail).toContain('Permission denied: shop via the token');
     expect(problem.detail).toContain('may not write "shopping"');
     const listed = await parseProblem('GET', '/v1/keys', await get('/v1/keys', headers));
-    expect(listed.detail).toContain('who may not read all keys');
+    expect(listed.detail).toContain('may not read all keys');
     const status = await parseProblem('GET', '/v1/status', await get('/v1/status', bearer(reader)));
     expect(status.detail).toContain('view the cluster status');
     expect(api.store.writes).toEqual([]);

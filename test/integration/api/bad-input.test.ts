@@ -62,8 +62,8 @@ describe('keys', () => {
 
 describe('a key in the query', () => {
   it.each([
-    ['/v1/kv', 'neither'],
-    ['/v1/kv?', 'neither'],
+    ['/v1/kv', 'missing'],
+    ['/v1/kv?', 'missing'],
     ['/v1/kv?key', 'empty'],
     ['/v1/kv?key=', 'empty'],
     ['/v1/kv/a?key=a', 'not in both'],

@@ -80,7 +80,7 @@ async function expectTermination(): Promise<void> {
 }
 
 describe.each<[string, Method, Request, number]>([
-  ['checking the header', [OriginGuard.prototype, 'refusal'], put, 500],
+  ['checking the header', [OriginGuard.prototype, 'rejectionReason'], put, 500],
   ['parsing the target', [KvEndpoint.prototype, 'accept'], put, 500],
   ['parsing a token', [JwtVerifier.prototype, 'expect'], put, 500],
   ['parsing a token in express', [JwtVerifier.prototype, 'expect'], status, 500],

@@ -41,7 +41,7 @@ it('lets a pod use the keys of its own namespace, starting with its first reques
   const foreign = await put('shopping/1', token);
   expect(foreign.status).toBe(403);
   expect(await detailOf(foreign)).toContain(
-    'You are the ServiceAccount shop/cart, who may not write "shopping/1"',
+    'Permission denied: the ServiceAccount shop/cart may not write "shopping/1"',
   );
   const unknown = await api.put('shop%2F1', 'x');
   expect([unknown.status, await detailOf(unknown)]).toEqual([401, expect.stringContaining('Mount a token.')]);

@@ -188,7 +188,7 @@ describe('a watch stream', () => {
   });
 
   it.each([
-    ['', 'names what to watch'],
+    ['', 'specify key or prefix'],
     ['key=', 'bytes'],
     ['key=%00', 'bytes'],
     [Array.from({ length: 65 }, () => 'prefix=a').join('&'), '64'],

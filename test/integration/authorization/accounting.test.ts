@@ -106,7 +106,7 @@ describe('the audit log', () => {
     secured.adopt([]);
     secured.releaseWrites();
     await response;
-    const subject = expect.stringMatching(/^limited,/) as unknown;
+    const subject = expect.stringMatching(/^limited via/) as unknown;
     expect(secured.audit.at(-1)).toMatchObject({ audit: 'allowed', subject, verb: 'write', status: 201 });
   });
 

@@ -130,7 +130,7 @@ async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Prom
   secured.audit.length = 0;
   const { status, text, isApplied } = await attempt(entry, caller.token);
   const rejection = rejectionOf(entry, caller);
-  const isAudited = auditedWrites().some(({ subject }) => subject.startsWith(`${caller.name},`));
+  const isAudited = auditedWrites().some(({ subject }) => subject.startsWith(`${caller.name} via`));
   // An error may repeat the version that the request asked for.
   const leaks = findLeaks(
     text.replaceAll(/(?<=version=).*/.exec(entry.target)?.[0] ?? '', ''),
@@ -158,7 +158,7 @@ async function checkDisconnect(entry: Entry): Promise<void> {
   await until(() => isClosed);
   secured.releaseWrites();
   await until(() => auditedWrites().length > 0);
-  const subject = expect.stringMatching(/^limited,/) as unknown;
+  const subject = expect.stringMatching(/^limited via/) as unknown;
   expect(auditedWrites()[0]).toMatchObject({ subject, address: '127.0.0.1' });
   expect((await secured.send(read, token)).status).toBe(429);
 }

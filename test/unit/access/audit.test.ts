@@ -94,7 +94,7 @@ describe('the audit log', () => {
     ask(put, { ...visit, authorization: null });
     ask(put);
     expect(read()).toMatchObject([
-      { audit: 'would-deny', subject: expect.stringContaining('shop, by') as unknown, status: 403 },
+      { audit: 'would-deny', subject: expect.stringContaining('shop via') as unknown, status: 403 },
       { audit: 'would-deny', subject: 'anonymous', status: 401 },
     ]);
     expect(gate.permissiveDenials).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });

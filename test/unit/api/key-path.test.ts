@@ -99,7 +99,7 @@ describe('a query', () => {
 
   it('reports every unknown parameter', () => {
     expect(() => parseQuery('a=1&ttl=5&x%22=', ['a'])).toThrow(
-      'unknown query parameters: "ttl", "x\\""; known are a',
+      'unknown query parameters: "ttl", "x\\""; valid parameters are a',
     );
     expect(() => parseQuery('__proto__=1', [])).toThrow('this request accepts no parameters');
   });

@@ -75,7 +75,7 @@ describe('a request for a local primary', () => {
       workers.pass(50);
     }
     expect(written).toEqual([notApplied('noQuorum')]);
-    expect(workers.a.coordinator.counts).toMatchObject({ inFlight: 0, expired: 1 });
+    expect(workers.a.coordinator.counts).toMatchObject({ inFlight: 0, timedOut: 1 });
   });
 
   it('has an unknown outcome if it is a write that times out, and late responses are ignored', () => {
@@ -245,7 +245,7 @@ describe('a failover', () => {
     read();
     workers.deliver();
     workers.disconnect();
-    expect(written).toEqual([{ type: 'unknown', reason: 'the connection to b ended before it answered' }]);
+    expect(written).toEqual([{ type: 'unknown', reason: 'the connection to b closed before it responded' }]);
     workers.publish(buildRing(2, 5, 'a'));
     workers.a.replicas.takeRead().done(found);
     expect(readBack).toEqual([found]);

@@ -23,7 +23,7 @@ class ScriptedFeed {
       this.requests.push({ after, answer: (seq) => done([{ ...part, through: at(seq) }]) });
     };
     const options = {
-      ...{ id: 'a', clock: { now: () => 0 }, answers: { answer: response }, local: { ring: () => ring } },
+      ...{ id: 'a', clock: { now: () => 0 }, server: { serve: response }, local: { ring: () => ring } },
       defer: (run: () => void) => void this.deferred.push(run),
     };
     this.feed = new ChangeFeed(options as unknown as ChangeFeedOptions, {

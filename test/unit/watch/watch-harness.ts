@@ -35,7 +35,7 @@ export class WatchHarness {
     const clock = { now: () => this.now, wall: () => 0 };
     const defer = (run: () => void) => void this.deferred.push(run);
     const responses = new ChangeFeedServer(local, clock, defer);
-    const options = { id: 'a', clock, checksum, local, isConnected: () => false, answers: responses, defer };
+    const options = { id: 'a', clock, checksum, local, isConnected: () => false, server: responses, defer };
     this.hub = new WatchHub(options as unknown as ChangeFeedOptions);
   }
 
