@@ -82,11 +82,11 @@ async function expectTermination(): Promise<void> {
 describe.each<[string, Method, Request, number]>([
   ['checking the header', [OriginGuard.prototype, 'rejectionReason'], put, 500],
   ['parsing the target', [KvEndpoint.prototype, 'accept'], put, 500],
-  ['parsing a token', [JwtVerifier.prototype, 'expect'], put, 500],
-  ['parsing a token in express', [JwtVerifier.prototype, 'expect'], status, 500],
+  ['parsing a token', [JwtVerifier.prototype, 'precheck'], put, 500],
+  ['parsing a token in express', [JwtVerifier.prototype, 'precheck'], status, 500],
   ['the continuation of a signature check', [JwtVerifier.prototype, 'isValid'], put, 500],
-  ['authorization', [Permissions.prototype, 'lacking'], put, 500],
-  ['authorization in express', [Permissions.prototype, 'lacking'], status, 500],
+  ['authorization', [Permissions.prototype, 'findMissing'], put, 500],
+  ['authorization in express', [Permissions.prototype, 'findMissing'], status, 500],
   ['reading a body', [BodyReader.prototype, 'push'], largePut, 500],
   ['parsing a body', [BatchEndpoint.prototype, 'complete'], batch, 500],
   ['parsing an import', [NdjsonLines.prototype, 'rest'], importRow, 500],
@@ -151,7 +151,7 @@ it('closes a watch whose permissions cannot be rechecked after a policy change',
   await until(() => api.store.watches.length > 0);
   api.store.watches[0]?.sink.live();
   const response = await watching;
-  inject([Permissions.prototype, 'lacking'], new TypeError('injected'));
+  inject([Permissions.prototype, 'findMissing'], new TypeError('injected'));
   gate.adopt({ mode: 'enforce', grants: [everything], issuers: [tokenIssuer.known] });
   await response.text();
   expect([exitCodes, await exceptionCount(), api.store.watches[0]?.isStopped]).toEqual([[], 1, true]);
@@ -172,7 +172,7 @@ it('does not count a client that disconnects during an import', async () => {
 it('counts every exception, but does not log each one', async () => {
   const token = await tokenIssuer.token('shop/cart');
   jest.spyOn(performance, 'now').mockReturnValue(0);
-  inject([JwtVerifier.prototype, 'expect'], new TypeError('injected'));
+  inject([JwtVerifier.prototype, 'precheck'], new TypeError('injected'));
   for (let count = 0; count < 3; count += 1) expect(await send(put, token)).toBe(500);
   expect(await exceptionCount()).toBe(3);
   expect(api.logLines.filter((line) => line.includes('injected'))).toHaveLength(1);
