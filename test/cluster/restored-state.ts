@@ -157,7 +157,7 @@ function latestWrite(
 ): { value: string; startedAt: number } {
   let latest = { value: '', startedAt: -Infinity };
   const consider = (value: string, startedAt: number) => {
-    if (startedAt < Infinity && startedAt > latest.startedAt) latest = { value, startedAt: startedAt };
+    if (startedAt < Infinity && startedAt > latest.startedAt) latest = { value, startedAt };
   };
   for (const observation of observations)
     if (isPresent(observation) === true) consider(observation.value, observation.startedAt);

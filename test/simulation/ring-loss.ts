@@ -1,5 +1,5 @@
 /**
- * Deletes the persisted ring or replaces it with an older copy, sometimes together with a disk. The ring is
+ * Deletes the persisted ring or replaces it with a stale copy, sometimes together with a disk. The ring is
  * usually recoverable: one worker has the latest configurations on disk, and the others can confirm that no
  * later one matters. Otherwise a simulated administrator confirms the possible data loss.
  */
@@ -77,7 +77,7 @@ export class RingLoss {
     });
   }
 
-  /** Loses or rolls back the ring. Returns true if it was replaced with an older copy. */
+  /** Loses or rolls back the ring. Returns true if it was replaced with a stale copy. */
   private loseOrRollBack(which: 'any' | 'newest' = 'any'): boolean {
     const { ringStore } = this.world;
     const isOlder =

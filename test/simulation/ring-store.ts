@@ -77,7 +77,7 @@ export class SimulatedRingStore {
   }
 
   /**
-   * Replaces the document with a random or the latest older copy that `mayBe` accepts. Returns false if there
+   * Replaces the document with a random or the latest stale copy that `mayBe` accepts. Returns false if there
    * is none.
    */
   rollBack(mayBe: (copy: RingRecord) => boolean, which: 'any' | 'newest' = 'any'): boolean {

@@ -173,7 +173,7 @@ export class World {
   }
 
   expectedWorkers(): ExpectedWorker[] {
-    return this.nodes.map(({ id, zone, desiredState: desiredState }, index) => ({
+    return this.nodes.map(({ id, zone, desiredState }, index) => ({
       id,
       host: id,
       peerPort: 7_000 + index,

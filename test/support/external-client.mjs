@@ -1,6 +1,6 @@
 // Test client for a pod in another namespace. Prints the cluster's responses as JSON.
 //
-//   node --input-type=module - URL TOKENFILE ask    writes once without a token and once with it
+//   node --input-type=module - URL TOKENFILE write  writes once without a token and once with it
 //   … until DIGIT                                   retries a write until its status starts with DIGIT
 //   … watch                                         waits until a write is denied and the watch is closed
 import { readFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ async function watch() {
 }
 
 const tasks = {
-  ask: async () => [await write({}), await write(token())],
+  write: async () => [await write({}), await write(token())],
   until: () => until((status) => String(Math.floor(status / 100)) === desired),
   watch,
 };

@@ -54,8 +54,8 @@ const attacksOn = (storeId) => [
 const { KVORUM_CLUSTER_KEY_FILE: keyFile } = process.env;
 const guessed = { identity: 'guessed', secret: Buffer.alloc(32, 7) };
 const keys = keyFile === undefined ? [null, guessed] : [new KeyFile(keyFile).all[0]];
-let spoke = 0;
-let responses = 0;
+let attempts = 0;
+let receivedBytes = 0;
 for (const [index, address] of ports.entries()) {
   const [host, port] = address.split(':');
   const where = { host, port: Number(port) };
@@ -63,7 +63,7 @@ for (const [index, address] of ports.entries()) {
     for (const key of keys) await visit(key === null ? connect(where) : dial(where, key), hello, payload);
   }
 }
-console.log(JSON.stringify({ spoke, answered: responses }));
+console.log(JSON.stringify({ attempts, receivedBytes }));
 
 function storeOf(worker) {
   return ring.partitions.flatMap(({ voters }) => voters).find(({ id }) => id === worker).storeId;
@@ -80,12 +80,12 @@ function forged() {
 
 /** Sends the handshake and the payload in one write, then waits briefly for a response. */
 async function visit(socket, hello, payload) {
-  socket.on('error', () => undefined).on('data', (chunk) => (responses += chunk.length));
+  socket.on('error', () => undefined).on('data', (chunk) => (receivedBytes += chunk.length));
   const frames = [encode(helloCodec, hello), ...(payload === undefined ? [] : [payload])].map(framed);
   socket.write(Buffer.concat([preamble('stream'), ...frames]));
   await new Promise((resolve) => setTimeout(resolve, 700));
   socket.destroy();
-  spoke += 1;
+  attempts += 1;
 }
 
 function framed(payload) {

@@ -74,7 +74,7 @@ async function visit(row: Row, kubernetes: Kubernetes, elsewhere: Kubernetes): P
     if (status !== desired || !detail.includes(args)) row.problems.push(`${what}: ${status} ${detail}`);
   };
   await runExternalClient('until', '4');
-  const [anonymous, known] = (await runExternalClient('ask')) as [Answer, Answer];
+  const [anonymous, known] = (await runExternalClient('write')) as [Answer, Answer];
   expectAnswer('without a token', anonymous, 401, 'serviceAccountToken');
   expectAnswer('with a token', known, 403, 'may not write "visitor/1"');
   await kubernetes.kubectl(['apply', '--filename=-'], { input: accessFor(kubernetes, elsewhere.namespace) });

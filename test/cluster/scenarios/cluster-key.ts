@@ -32,9 +32,13 @@ export function unauthenticatedPeers(trial: Trial): Promise<void> {
       const summary = await visit(trial, elsewhere, before);
       const after = await kubernetes.pods('worker');
       const problems =
-        summary.answered === 0 ? [] : [`unauthenticated peers received ${summary.answered} bytes`];
+        summary.receivedBytes === 0 ? [] : [`unauthenticated peers received ${summary.receivedBytes} bytes`];
       if (restartsOf(after) !== restartsOf(before)) problems.push('workers were restarted');
-      return { faultAt, problems, remarks: [`${summary.spoke} attacks, ${summary.answered} bytes received`] };
+      return {
+        faultAt,
+        problems,
+        remarks: [`${summary.attempts} attacks, ${summary.receivedBytes} bytes received`],
+      };
     } finally {
       await elsewhere.kubectl(['delete', 'namespace', elsewhere.namespace, '--wait=false']);
     }
@@ -45,7 +49,7 @@ async function visit(
   { kubernetes, installation }: Trial,
   elsewhere: Kubernetes,
   workers: readonly PodView[],
-): Promise<{ spoke: number; answered: number }> {
+): Promise<{ attempts: number; receivedBytes: number }> {
   const { namespace } = elsewhere;
   const container = {
     name: 'main',
@@ -72,7 +76,7 @@ async function visit(
   const output = await elsewhere.kubectl(['exec', '--stdin', 'stranger', '--', ...command, ...ports], {
     input: await readFile(attackerFile, 'utf8'),
   });
-  return JSON.parse(output) as { spoke: number; answered: number };
+  return JSON.parse(output) as { attempts: number; receivedBytes: number };
 }
 
 /** Rotates the cluster key as documented: adds the new key above the old one, then removes the old one. */

@@ -74,8 +74,8 @@ class Subject {
   store = new RecordingStore();
   readonly api: RunningApi;
   rules: PatternRule[] = [];
-  /** Injected bug: only the first `asked` required permissions are checked for requests of this type. */
-  forgotten: { type: ApiRequest['type']; asked: number } | null = null;
+  /** Injected bug: only the first `checked` required permissions are checked for requests of this type. */
+  forgotten: { type: ApiRequest['type']; checked: number } | null = null;
 
   constructor() {
     const store: KvBackend = {
@@ -89,7 +89,7 @@ class Subject {
     const check = ({ authorization }: AuthContext, call: ApiRequest) => {
       if (authorization === 'everything') return;
       const rules = this.rules.map((rule) => ({ ...rule, keys: rule.keys.map(keyPatternRange) }));
-      const known = call.type === this.forgotten?.type ? this.forgotten.asked : Infinity;
+      const known = call.type === this.forgotten?.type ? this.forgotten.checked : Infinity;
       if (new Permissions(rules).findMissing(requiredPermissions(call).slice(0, known)) !== null)
         throw new KvorumError('forbidden', 'No.');
     };
@@ -323,7 +323,7 @@ describe('data that a client may not read or change', () => {
     checkIndex: number,
     request: fc.Arbitrary<TestRequest>,
   ) {
-    for (const subject of subjects) subject.forgotten = { type, asked: checkIndex };
+    for (const subject of subjects) subject.forgotten = { type, checked: checkIndex };
     const { failed } = await fc.check(property(request), { numRuns: 1_000, endOnFailure: true });
     for (const subject of subjects) subject.forgotten = null;
     expect(failed).toBe(true);

@@ -11,7 +11,7 @@ import {
 import type { Random } from '../../simulation/random.js';
 import { parseVersion, type History, type Row, type Write } from './history.js';
 
-/** What an application process is given by the simulation or by the soak test. */
+/** The dependencies that the simulation or the soak test gives an application process. */
 export interface ActorOptions {
   name: string;
   endpoints: readonly string[];

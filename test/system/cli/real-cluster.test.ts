@@ -266,7 +266,7 @@ describe('kvorum', () => {
     mkdirSync(links);
     const link = `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`;
     writeFileSync(path.join(links, 'kvorum'), link, { mode: 0o755 });
-    const surroundings = `
+    const preamble = `
       PATH="${links}:$PATH"
       npx() { "$@"; }
       jq() { sed 's/.*"version":"\\([^"]*\\)".*/\\1/'; }
@@ -274,7 +274,7 @@ describe('kvorum', () => {
     const outputs = pasted.map((block) => {
       const env = { ...process.env, KVORUM_URL: cluster.workerUrl(0) };
       const options = { cwd: directory, env, encoding: 'utf8' } as const;
-      const { status, stdout, stderr } = spawnSync('bash', ['-c', surroundings + block], options);
+      const { status, stdout, stderr } = spawnSync('bash', ['-c', preamble + block], options);
       expect({ block, status, stderr }).toMatchObject({ block, status: 0 });
       return stdout;
     });

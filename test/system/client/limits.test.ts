@@ -39,7 +39,7 @@ function storeBeside(instead: (url: string) => ReturnType<Fetch> | undefined) {
     requested.push(url.replace(/\?.*/, ''));
     return instead(url) ?? store.fetch(url, init);
   };
-  return { fetch, asked: requested, store };
+  return { fetch, requested, store };
 }
 
 const never = () => new Promise<never>(() => undefined);
@@ -125,7 +125,7 @@ describe('a call', () => {
   });
 
   it('is rejected if its timeout is invalid, rather than running without one', async () => {
-    const { fetch, asked } = storeBeside(() => undefined);
+    const { fetch, requested } = storeBeside(() => undefined);
     for (const wrong of [Number(undefined), -1, '5' as unknown as number]) {
       const kv = connect('http://store', { fetch });
       const calls = [
@@ -136,11 +136,11 @@ describe('a call', () => {
       ];
       await Promise.all(calls.map((call) => expect(call).rejects.toThrow(InvalidRequestError)));
     }
-    expect(asked).toEqual([]);
+    expect(requested).toEqual([]);
   });
 
   it('that `fetch` cannot send is rejected, with nothing applied', async () => {
-    const { fetch, asked } = storeBeside(() => undefined);
+    const { fetch, requested } = storeBeside(() => undefined);
     const kv = connect('http://store', { fetch, timeoutMs });
     const calls = [
       kv.put('key', 'value', { ifMatch: '€' }),
@@ -151,14 +151,14 @@ describe('a call', () => {
     ];
     const rejection = { name: 'InvalidRequestError', applied: 'nothing' };
     await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject(rejection)));
-    expect(asked).toEqual([]);
+    expect(requested).toEqual([]);
     expect(() => connect('http://localhost:74011')).toThrow(InvalidRequestError);
     await connect('http://store', { fetch, token: 'from a file\n' }).put('key', 'value');
   });
 
   it('is not retried once its idempotency key may have expired, as after a host sleep', async () => {
     const now = jest.spyOn(Date, 'now');
-    const { fetch, asked } = storeBeside(() => {
+    const { fetch, requested } = storeBeside(() => {
       now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);
       return Promise.reject(new Error('the connection is gone'));
     });
@@ -166,7 +166,7 @@ describe('a call', () => {
       await expect(connect('http://store', { fetch }).put('key', 'value')).rejects.toThrow(
         UnknownOutcomeError,
       );
-      expect(asked.length).toBe(1);
+      expect(requested.length).toBe(1);
     } finally {
       now.mockRestore();
     }
@@ -187,15 +187,17 @@ describe('with several endpoints', () => {
   it('a call fails over from a broken or unresponsive endpoint, and later calls avoid it', async () => {
     for (const fault of ['closes the connection', 'is silent'] as const) {
       const { url, requests } = await start(fault);
-      const { fetch, asked } = storeBeside((to) => (to.startsWith(url) ? globalThis.fetch(to) : undefined));
+      const { fetch, requested } = storeBeside((to) =>
+        to.startsWith(url) ? globalThis.fetch(to) : undefined,
+      );
       // Each client starts at a random endpoint.
       const clients = Array.from({ length: 8 }, () => connect([url, 'http://store'], { fetch }));
       await Promise.all(clients.map((kv) => kv.put('key', 'value')));
       const before = requests();
-      asked.length = 0;
+      requested.length = 0;
       await Promise.all(clients.map((kv) => kv.get('key')));
       expect(requests()).toBe(before);
-      expect(new Set(asked)).toEqual(new Set(['http://store/v1/kv']));
+      expect(new Set(requested)).toEqual(new Set(['http://store/v1/kv']));
     }
   });
 

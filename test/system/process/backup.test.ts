@@ -105,8 +105,8 @@ it('captures a consistent point in time, with all earlier writes and no later on
 
   const verified = await kvorum('verify', place, '--backup-identity', keyFile);
   expect(verified).toMatchObject({ code: 0, data: expect.stringContaining(`${rows.size} keys`) as unknown });
-  const looked = await kvorum('verify', place);
-  expect(looked).toMatchObject({ code: 0, data: expect.stringContaining('private key') as unknown });
+  const withoutKey = await kvorum('verify', place);
+  expect(withoutKey).toMatchObject({ code: 0, data: expect.stringContaining('private key') as unknown });
   const [damaged = ''] = (await readdir(place, { recursive: true })).filter((name) => name.includes('/p003'));
   await truncate(path.join(place, damaged), 10);
   expect(await kvorum('verify', place)).toMatchObject({ code: 1 });

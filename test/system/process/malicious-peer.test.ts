@@ -23,8 +23,8 @@ it('rejects destructive messages from a non-member that has the cluster key', as
   for (const key of keys) expect(await put(0, key, 'value')).toBe(201);
   const before = await running.status();
 
-  const { spoke, answered } = await attack(running, { KVORUM_CLUSTER_KEY_FILE: keyFileOf(running) });
-  expect([spoke, answered > 0]).toEqual([12, true]);
+  const { attempts, receivedBytes } = await attack(running, { KVORUM_CLUSTER_KEY_FILE: keyFileOf(running) });
+  expect([attempts, receivedBytes > 0]).toEqual([12, true]);
   const metrics = await (await fetch(`${running.workerUrl(0)}/metrics`)).text();
   expect(metrics).toMatch(/kvorum_peer_messages_rejected_total\{[^}]*reason="non_member"[^}]*\} 2/);
   expect(metrics).toMatch(/kvorum_peer_messages_rejected_total\{[^}]*reason="epoch_out_of_range"[^}]*\} 1/);

@@ -22,12 +22,12 @@ export function keyFileOf({ directory }: ProcessCluster): string {
 export async function attack(
   cluster: ProcessCluster,
   environment: Record<string, string> = {},
-): Promise<{ spoke: number; answered: number }> {
+): Promise<{ attempts: number; receivedBytes: number }> {
   const note = await readFile(path.join(cluster.directory, 'cluster.json'), 'utf8');
   const { clusterId } = JSON.parse(note) as { clusterId: string };
   const addresses = peerPorts(cluster).map((port) => `127.0.0.1:${port}`);
   const command = [program, clusterId, cluster.workerUrl(0), ...addresses];
   const env = { ...process.env, ...environment };
   const { stdout } = await promisify(execFile)(process.execPath, command, { env });
-  return JSON.parse(stdout) as { spoke: number; answered: number };
+  return JSON.parse(stdout) as { attempts: number; receivedBytes: number };
 }

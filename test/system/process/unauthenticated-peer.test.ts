@@ -36,7 +36,7 @@ it('ignores all peer messages from a client without the cluster key', async () =
   expect((await fetch(url, { method: 'PUT', body: 'value' })).status).toBe(201);
   const before = await running.status();
 
-  expect(await attack(running)).toEqual({ spoke: 24, answered: 0 });
+  expect(await attack(running)).toEqual({ attempts: 24, receivedBytes: 0 });
   expect(await acceptsAuthenticatedPeer(running)).toBe(true);
 
   const pids = (status: typeof before) => status.workers.map(({ pid }) => pid);

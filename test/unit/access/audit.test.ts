@@ -42,13 +42,13 @@ function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
     }
   };
   const read = () => lines.splice(0).map((line) => JSON.parse(line) as Record<string, unknown>);
-  return { gate, output, ask: request, read };
+  return { gate, output, request, read };
 }
 
 describe('the audit log', () => {
   it('records the identity, verb and key of a write', () => {
-    const { ask, read } = audited('writes');
-    ask(put);
+    const { request, read } = audited('writes');
+    request(put);
     const subject = expect.stringMatching(/^shop via the token with the hash [\da-f]{8}…$/) as unknown;
     const time = '1970-01-01T00:00:00.000Z';
     const line = { time, audit: 'allowed', subject, verb: 'write', key: 'shop/1', status: 201 };
@@ -61,11 +61,11 @@ describe('the audit log', () => {
     ['writes', 1, 2],
     ['all', 2, 2],
   ] as const)('at level %s has %d lines for a write and %d for denied requests', (level, done, denied) => {
-    const { ask, read } = audited(level);
-    ask(put);
+    const { request, read } = audited(level);
+    request(put);
     expect(read().length).toBe(done);
-    ask({ type: 'deleteRange', range });
-    ask(put, { ...visit, authorization: 'Bearer x' });
+    request({ type: 'deleteRange', range });
+    request(put, { ...visit, authorization: 'Bearer x' });
     const lines = read();
     expect(lines.length).toBe(denied);
     if (denied > 0)
@@ -82,17 +82,17 @@ describe('the audit log', () => {
   });
 
   it('never contains a token or a value', () => {
-    const { ask, read } = audited('all');
-    ask(put);
-    ask(put, { ...visit, authorization: `Bearer ${generateToken()}` });
+    const { request, read } = audited('all');
+    request(put);
+    request(put, { ...visit, authorization: `Bearer ${generateToken()}` });
     expect(JSON.stringify(read())).not.toMatch(/kv_|secret/);
   });
 
   it('records requests that would be denied in observe mode', () => {
-    const { gate, ask, read } = audited('denied', 'permissive');
-    ask({ type: 'deleteRange', range });
-    ask(put, { ...visit, authorization: null });
-    ask(put);
+    const { gate, request, read } = audited('denied', 'permissive');
+    request({ type: 'deleteRange', range });
+    request(put, { ...visit, authorization: null });
+    request(put);
     expect(read()).toMatchObject([
       { audit: 'would-deny', subject: expect.stringContaining('shop via') as unknown, status: 403 },
       { audit: 'would-deny', subject: 'anonymous', status: 401 },
@@ -101,12 +101,12 @@ describe('the audit log', () => {
   });
 
   it('drops and counts records of rejected requests under a backlog, but not records of writes', () => {
-    const { ask, read, output } = audited('writes');
+    const { request, read, output } = audited('writes');
     output.backlogBytes = 2 * 1024 * 1024;
-    ask({ type: 'deleteRange', range });
-    ask({ type: 'deleteRange', range });
-    ask(put);
-    ask(put);
+    request({ type: 'deleteRange', range });
+    request({ type: 'deleteRange', range });
+    request(put);
+    request(put);
     expect(read().map(({ audit, droppedLines }) => [audit, droppedLines])).toEqual([
       ['allowed', 2],
       ['allowed', undefined],
@@ -120,13 +120,17 @@ describe('the audit log', () => {
   ] as const)(
     'at the level %s with a full backlog, reports writes as %s and serves reads',
     (level, result) => {
-      const { gate, ask, output } = audited(level);
+      const { gate, request, output } = audited(level);
       output.backlogBytes = 17 * 1024 * 1024;
       const get = getCommand(key);
-      expect([ask(put), ask({ type: 'import' }), ask(get)]).toEqual([result, result, 'performed']);
+      expect([request(put), request({ type: 'import' }), request(get)]).toEqual([
+        result,
+        result,
+        'performed',
+      ]);
       expect(gate.delayMs(visit) > 0).toBe(result === 'overloaded');
       output.backlogBytes = 0;
-      expect(ask(put)).toBe('performed');
+      expect(request(put)).toBe('performed');
     },
   );
 });

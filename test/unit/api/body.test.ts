@@ -32,7 +32,7 @@ const chunked = (text: string, sizes: number[] = [], lengthMax = 1_000) => {
   const body = new ChunkedBody(lengthMax, counting(), tooLarge);
   const rest = pushAll(body, Buffer.from(text, 'latin1'), sizes);
   return {
-    isWhole: body.isComplete,
+    isComplete: body.isComplete,
     text: Buffer.from(body.value()).toString('latin1'),
     rest: rest.toString(),
   };
@@ -71,9 +71,9 @@ describe('a chunked body', () => {
     ['1 ;x\r\na\r\n0\r\nTrailer: x\r\nOther:\r\n\r\n', 'a', ''],
     ['2\r\n\r\n\r\n0\r\n\r\n', '\r\n', ''],
   ])('%j decodes to %j', (input, text, rest) => {
-    expect(chunked(input)).toEqual({ isWhole: true, text, rest });
+    expect(chunked(input)).toEqual({ isComplete: true, text, rest });
     const single = Array<number>(input.length).fill(1);
-    expect(chunked(input, single)).toMatchObject({ isWhole: true, text });
+    expect(chunked(input, single)).toMatchObject({ isComplete: true, text });
   });
 
   it.each([
@@ -105,7 +105,7 @@ describe('a chunked body', () => {
   it('is incomplete until its last byte has arrived', () => {
     const input = '3\r\nabc\r\n0\r\nA: b\r\n\r\n';
     for (let end = 0; end < input.length; end += 1)
-      expect([end, chunked(input.slice(0, end)).isWhole]).toEqual([end, false]);
+      expect([end, chunked(input.slice(0, end)).isComplete]).toEqual([end, false]);
   });
 
   it('decodes identically for any split of the input', () => {

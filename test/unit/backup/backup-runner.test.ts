@@ -29,14 +29,14 @@ function start(keepMs: number) {
     log: () => undefined,
   });
   backups.configure({ target, keepMs });
-  return { backups, clock, facts: input, measured, sent };
+  return { backups, clock, input, measured, sent };
 }
 
 it('sends prune commands only to upgraded workers', () => {
-  const { backups, facts, sent } = start(1_000);
+  const { backups, input, sent } = start(1_000);
   const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.list(target, keep, () => undefined);
-  Object.assign(facts.workers.get('c') ?? {}, { runId: 'x.rpo' });
+  Object.assign(input.workers.get('c') ?? {}, { runId: 'x.rpo' });
   backups.list(target, keep, () => undefined);
   expect(sent).toMatchObject([
     { worker: 'a', type: 'survey', keep: null, logMs: null },

@@ -58,7 +58,7 @@ function chosen(target: Record<string, StateDescription>, desired: Partial<Recov
       wallMs: restorePoints.at(-1)?.wallMs,
       partitions: [],
     } as unknown as RestorePoint;
-    return { directory: directory, restorePoints: restorePoints, last };
+    return { directory, restorePoints, last };
   });
   const restorePoints = new Map(ranges.map((range) => [range.directory, range.restorePoints]));
   const request = {
@@ -68,11 +68,7 @@ function chosen(target: Record<string, StateDescription>, desired: Partial<Recov
     ...(desired.at === undefined ? {} : { at: desired.at * 1_000 }),
   };
   const time = (wallMs: number) => `${wallMs / 1_000}s`;
-  const scope = selectTimelineScope(
-    groupByTimeline({ backups, unreadable, restorePoints: restorePoints }),
-    request,
-    time,
-  );
+  const scope = selectTimelineScope(groupByTimeline({ backups, unreadable, restorePoints }), request, time);
   if ('refused' in scope) return scope.refused;
   const point = selectRecoveryPoint(
     scope,

@@ -160,5 +160,5 @@ export function deliver(
   workers: ReadonlyMap<WorkerId, FakeBackupWorker>,
   commands: readonly AddressedBackupCommand[],
 ): void {
-  for (const { worker, command: command } of commands) workers.get(worker)?.take(command);
+  for (const { worker, command } of commands) workers.get(worker)?.take(command);
 }

@@ -25,18 +25,18 @@ function backup(at: number, change: Partial<Manifest> = {}, life = 'shop/life'):
 }
 
 /**
- * Builds a contiguous log range with restore points at `instants`. Partition 0 lacks the entries up to
+ * Builds a contiguous log range with restore points at `times`. Partition 0 lacks the entries up to
  * `sinceSeq`.
  */
-function range(sinceSeq: number, ...instants: number[]): ContiguousLogRange {
-  const restorePoints = instants.map((wallMs) => {
+function range(sinceSeq: number, ...times: number[]): ContiguousLogRange {
+  const restorePoints = times.map((wallMs) => {
     return { name: `shop/life/log/marks/${wallMs}.json`, number: wallMs, wallMs };
   });
-  const last = instants.at(-1) ?? 0;
+  const last = times.at(-1) ?? 0;
   const partitions = [0, 1].map((partition) => [5, last, partition === 0 ? sinceSeq : 0]);
   return {
     directory: 'shop/life',
-    restorePoints: restorePoints,
+    restorePoints,
     last: { wallMs: last, fromEpoch: 8, partitions } as RestorePoint,
   };
 }
@@ -118,12 +118,10 @@ it('serializes a recovery target so that all workers resolve the same one', () =
   const { directory } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const restorePoint = { name, number: 15, wallMs: 15 };
-  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: restorePoint }))).toEqual(
-    {
-      directory,
-      restorePoint: name,
-    },
-  );
+  expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint }))).toEqual({
+    directory,
+    restorePoint: name,
+  });
   expect(parseRecoveryPoint(formatRecoveryPoint({ backup: backup(12), restorePoint: null }))).toEqual({
     directory,
     restorePoint: null,

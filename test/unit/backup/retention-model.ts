@@ -159,7 +159,7 @@ export class ModelCluster {
     );
     const { reason, expired } = await pruneBackups(target, {
       run: 'r',
-      directory: directory,
+      directory,
       wallMs,
       busy: '',
       keep,

@@ -47,7 +47,7 @@ function input(responses: FenceResponse[], more: Partial<LeaderSelectionInput> =
   return {
     epoch,
     record: record(['a', 'b', 'c']),
-    responses: responses,
+    responses,
     excluded: new Set(),
     preferred: [],
     ...more,

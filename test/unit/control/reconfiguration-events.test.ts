@@ -8,7 +8,7 @@ import {
 function outcome(partition: number, fields: Partial<ReconfigurationOutcome>): ReconfigurationOutcome {
   const task = { partition, kind: 'failover' } as ReconfigurationOutcome['task'];
   return {
-    task: task,
+    task,
     done: true,
     achieved: true,
     reason: '',

@@ -17,21 +17,21 @@ function setUp() {
     rpc.peerMessage('b', { type: 'rpcRequest', id, kind, body, deadlineMs: 1_000 });
   const results = () =>
     sent.map((message) => (message.type === 'rpcResponse' ? message.result : message.type));
-  return { ask: request, results };
+  return { request, results };
 }
 
 it('responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
-  const { ask, results } = setUp();
-  for (let id = 0; id < 1_000; id += 1) ask(id, 'number', new Uint8Array(3));
-  ask(1_000, 'number', new Uint8Array(4));
+  const { request, results } = setUp();
+  for (let id = 0; id < 1_000; id += 1) request(id, 'number', new Uint8Array(3));
+  request(1_000, 'number', new Uint8Array(4));
   expect(new Set(results().slice(0, 1_000))).toEqual(new Set(['unknownKind']));
   expect(results()[1_000]).toBe('answered');
 });
 
 it('limits pending RPCs separately for each kind', () => {
-  const { ask, results } = setUp();
-  for (let id = 0; id < 1_000; id += 1) ask(id, 'change', new Uint8Array(0));
-  ask(1_000, 'number', new Uint8Array(4));
+  const { request, results } = setUp();
+  for (let id = 0; id < 1_000; id += 1) request(id, 'change', new Uint8Array(0));
+  request(1_000, 'number', new Uint8Array(4));
   expect(new Set(results().slice(0, -1))).toEqual(new Set(['overloaded']));
   expect(results().length).toBeLessThan(1_000);
   expect(results().at(-1)).toBe('answered');

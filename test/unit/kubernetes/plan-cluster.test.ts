@@ -47,7 +47,7 @@ describe('scaling', () => {
     const { scale, expected } = planCluster(buildObservedState(overrides));
     expect(scale.shrinks).toBe(true);
     // The last worker has no replicas, but must not be assigned any while it still exists.
-    expect(expected.map(({ desiredState: desiredState }) => desiredState)).toEqual([
+    expect(expected.map(({ desiredState }) => desiredState)).toEqual([
       'stay',
       'stay',
       'stay',
@@ -62,12 +62,7 @@ describe('scaling', () => {
     const { expected, scale, view } = planCluster(
       buildObservedState({ spec: { workers: 3 }, workers, replicas: 3 }),
     );
-    expect(expected.map(({ desiredState: desiredState }) => desiredState)).toEqual([
-      'stay',
-      'stay',
-      'stay',
-      'remove',
-    ]);
+    expect(expected.map(({ desiredState }) => desiredState)).toEqual(['stay', 'stay', 'stay', 'remove']);
     expect(scale.leaving).toEqual([]);
     expect(view.workers).toHaveLength(3);
   });

@@ -168,11 +168,6 @@ describe('rollout', () => {
     const { expected } = planCluster(
       buildObservedState({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }),
     );
-    expect(expected.map(({ desiredState: desiredState }) => desiredState)).toEqual([
-      'stay',
-      'stay',
-      'restart',
-      'stay',
-    ]);
+    expect(expected.map(({ desiredState }) => desiredState)).toEqual(['stay', 'stay', 'restart', 'stay']);
   });
 });

@@ -8,32 +8,32 @@ afterEach(enableAllRules);
  * Sends a restore command. Returns the failure that the worker reports and the number of calls to its
  * restorer.
  */
-function request(a: ScriptedWorker): { failed: string | undefined; asked: number } {
+function request(a: ScriptedWorker): { failed: string | undefined; requests: number } {
   const before = a.restoreRequests;
   a.worker.controllerRequest('c', { type: 'restore', requestId: 1, wanted: '{}', order: null });
-  return { failed: a.restores.at(-1)?.failed, asked: a.restoreRequests - before };
+  return { failed: a.restores.at(-1)?.failed, requests: a.restoreRequests - before };
 }
 
 const empty = { syncedEpoch: 0, promisedEpoch: 0, epochStarts: [] };
 
 it('starts a restore when the local store is empty', () => {
-  expect(request(new ScriptedWorker(empty))).toEqual({ failed: '', asked: 1 });
+  expect(request(new ScriptedWorker(empty))).toEqual({ failed: '', requests: 1 });
 });
 
 it('rejects a restore when the local store has data or a ring', () => {
   const data = { syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] };
   expect(request(new ScriptedWorker(data))).toEqual({
     failed: 'The worker already has a ring or data.',
-    asked: 0,
+    requests: 0,
   });
   const named = new ScriptedWorker(empty);
   named.publish({ epoch: 2 });
-  expect(request(named)).toMatchObject({ asked: 0 });
+  expect(request(named)).toMatchObject({ requests: 0 });
 });
 
 it('restores over existing data when restore-needs-empty-store is disabled', () => {
   disableRule('restore-needs-empty-store');
   expect(request(new ScriptedWorker({ syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] }))).toMatchObject({
-    asked: 1,
+    requests: 1,
   });
 });

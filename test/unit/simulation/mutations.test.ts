@@ -28,7 +28,7 @@ describe('mutations', () => {
     expect(sites).toEqual([
       ['ack-after-durable', 'core/any first', 'core/any.js:4:12'],
       ['voters-only', 'core/any first', 'core/any.js:5:13'],
-      ['ack-after-durable', 'core/any first 2', 'core/any.js:5:37'],
+      ['ack-after-durable', 'core/any first 2', 'core/any.js:5:45'],
       ['voters-only', 'core/any second', 'core/any.js:10:12'],
     ]);
   });
@@ -56,12 +56,12 @@ describe('mutations', () => {
     // A mutation is identified by its position in the transpiled code, so this runs outside Jest.
     const moduleUrl = (name: string) => JSON.stringify(new URL(name, import.meta.url).href);
     const code = `
-      import { findMutations, nameOf, applyMutation } from ${moduleUrl('../../simulation/mutations.js')};
+      import { findMutations, mutationName, applyMutation } from ${moduleUrl('../../simulation/mutations.js')};
       import { runSeed } from ${moduleUrl('../../simulation/run.js')};
       const found = [];
       for (const mutation of findMutations().filter(({ rule }) => rule === 'ack-after-durable')) {
         const { failure } = await runSeed({ seed: 1, mutate: () => applyMutation(mutation) });
-        found.push([nameOf(mutation), failure?.found ?? null]);
+        found.push([mutationName(mutation), failure?.found ?? null]);
       }
       console.log(JSON.stringify(found));`;
     const found: unknown = JSON.parse(

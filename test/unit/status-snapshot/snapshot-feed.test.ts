@@ -49,37 +49,37 @@ function setUp() {
   const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
   const feed: SnapshotFeed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
   const snapshot = () => JSON.parse(feed.state()) as ClusterSnapshot;
-  return { timers, scene: fixture, log, looks: polls, feed, snapshot };
+  return { timers, fixture, log, polls, feed, snapshot };
 }
 
 describe('SnapshotFeed', () => {
   it('takes snapshots only while it has subscribers', () => {
-    const { timers, looks, feed } = setUp();
+    const { timers, polls, feed } = setUp();
     timers.advance(60_000);
-    expect(looks.count).toBe(0);
+    expect(polls.count).toBe(0);
     const end = feed.watch(() => undefined);
     timers.advance(2_000);
-    expect(looks.count).toBeGreaterThan(4);
+    expect(polls.count).toBeGreaterThan(4);
     end();
     timers.advance(20_000);
-    const { count } = looks;
+    const { count } = polls;
     expect(feed.isAwake).toBe(false);
     timers.advance(600_000);
-    expect(looks.count).toBe(count);
+    expect(polls.count).toBe(count);
     expect(timers.count).toBe(0);
   });
 
   it('provides the deltas from an earlier snapshot to the latest', () => {
-    const { timers, scene, log, feed, snapshot } = setUp();
+    const { timers, fixture, log, feed, snapshot } = setUp();
     feed.watch(() => undefined);
     const first = feed.latestId;
     const before = snapshot();
-    scene.dead('a', 100);
+    fixture.dead('a', 100);
     log.add('Warning', 'WorkerUnreachable', 'a is unreachable');
     timers.advance(50);
     expect(snapshot().head.condition).toBe('unavailable');
     expect(snapshot().events.map(({ text }) => text)).toEqual(['a is unreachable']);
-    scene.dead('b', 100);
+    fixture.dead('b', 100);
     timers.advance(2_000);
     const changes = feed.changesAfter(first) ?? [];
     expect(changes.length).toBeGreaterThan(1);
@@ -92,8 +92,8 @@ describe('SnapshotFeed', () => {
   });
 
   it('emits a delta periodically even if nothing changes', () => {
-    const { timers, looks, feed } = setUp();
-    looks.blind = true;
+    const { timers, polls, feed } = setUp();
+    polls.blind = true;
     feed.watch(() => undefined);
     const first = feed.latestId;
     timers.advance(21_000);
@@ -122,15 +122,15 @@ describe('SnapshotFeed', () => {
   });
 
   it('reports the active operator while on standby, and what it waits for while starting', () => {
-    const { timers, looks, feed, snapshot } = setUp();
-    looks.blind = true;
-    looks.active = 'the other';
+    const { timers, polls, feed, snapshot } = setUp();
+    polls.blind = true;
+    polls.active = 'the other';
     feed.watch(() => undefined);
     expect(snapshot().head).toMatchObject({ condition: 'standby', active: 'the other', controller: 'me' });
-    looks.active = 'me';
+    polls.active = 'me';
     timers.advance(300);
     expect(snapshot().head).toMatchObject({ condition: 'starting', waitingFor: 'the KvorumCluster object' });
-    looks.blind = false;
+    polls.blind = false;
     timers.advance(300);
     expect(snapshot().head).toMatchObject({ condition: 'healthy', active: 'me' });
   });

@@ -9,34 +9,34 @@ function turns() {
   const take = (count: number) => {
     for (let at = 0; at < count; at += 1) taking.acquire(() => started.push(timers.now()));
   };
-  return { timers, begun: started, take, taking };
+  return { timers, started, take, taking };
 }
 
 it('starts at most four handshakes per 10 ms, each exactly once', () => {
-  const { timers, begun, take } = turns();
+  const { timers, started, take } = turns();
   take(10);
-  expect(begun).toEqual([0, 0, 0, 0]);
+  expect(started).toEqual([0, 0, 0, 0]);
   take(1);
   timers.advance(1_000);
-  expect(begun).toEqual([0, 0, 0, 0, 10, 10, 10, 10, 20, 20, 20]);
+  expect(started).toEqual([0, 0, 0, 0, 10, 10, 10, 10, 20, 20, 20]);
   expect(timers.count).toBe(0);
 });
 
 it('spends no slot on connections that have closed', () => {
-  const { timers, begun, take, taking } = turns();
+  const { timers, started, take, taking } = turns();
   take(4);
-  const gone = Array.from({ length: 10_000 }, () => taking.acquire(() => begun.push(-1)));
+  const gone = Array.from({ length: 10_000 }, () => taking.acquire(() => started.push(-1)));
   take(1);
   for (const leave of gone) leave();
   timers.advance(10);
-  expect(begun).toEqual([0, 0, 0, 0, 10]);
+  expect(started).toEqual([0, 0, 0, 0, 10]);
 });
 
 it('does not delay handshakes under light load', () => {
-  const { timers, begun, take } = turns();
+  const { timers, started, take } = turns();
   for (let round = 0; round < 3; round += 1) {
     take(2);
     timers.advance(15);
   }
-  expect(begun).toEqual([0, 0, 15, 15, 30, 30]);
+  expect(started).toEqual([0, 0, 15, 15, 30, 30]);
 });
