@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { addAuthCommands } from './commands/auth.js';
-import { addBackupCommand } from './commands/backup.js';
-import { addBackupKeygenCommand } from './commands/backup-keygen.js';
+import { addBackupCommand, addBackupKeygenCommand } from './commands/backup.js';
 import { addCompletionCommands } from './commands/completion.js';
 import { parseDuration, type CommandRunner } from './commands/definition.js';
 import { addHistoryCommands } from './commands/history.js';

@@ -1,4 +1,4 @@
-/** The `backup` command, and the `verify` command for backup targets. */
+/** The `backup` and `backup-keygen` commands, and the `verify` command for backup targets. */
 import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -275,5 +275,30 @@ export function addBackupCommand(program: Command, run: CommandRunner): void {
     .option('--controller <URL>', sharedHelp.controller)
     .action((_options, command: Command) =>
       run(false, () => backup(command.optsWithGlobals<BackupCommandOptions>())),
+    );
+}
+
+/** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */
+async function printNewKeyPair({ output }: ConnectionOptions): Promise<CommandOutcome> {
+  const { generateAgeKeyPair } = await import('../../platform/age-encryption.js');
+  const pair = await generateAgeKeyPair();
+  if (output === 'json') {
+    await writeJson(pair);
+    return 'done';
+  }
+  await writeData(`# public key: ${pair.recipient}\n${pair.identity}\n`);
+  printNotice(
+    `store the private key outside the cluster, and encrypt backups to this public key: ${pair.recipient}`,
+  );
+  return 'done';
+}
+
+/** Registers `backup-keygen`. */
+export function addBackupKeygenCommand(program: Command, run: CommandRunner): void {
+  program
+    .command('backup-keygen')
+    .description('generate an age key pair for backup encryption')
+    .action((_options, command: Command) =>
+      run(false, () => printNewKeyPair(command.optsWithGlobals<ConnectionOptions>())),
     );
 }

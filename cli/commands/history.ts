@@ -4,6 +4,7 @@ import {
   history as listVersions,
   KvorumError,
   undo as undoChange,
+  type HistoryEntry,
   type UndoResult,
 } from '../../client/src/index.js';
 import { isNewerVersion } from '../../client/src/transport/session-versions.js';
@@ -32,22 +33,19 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
   const validKey = validateArgumentText(key);
   let found = 0;
   let oldest = '';
+  const print = (row: Pick<HistoryEntry, 'version' | 'deleted' | 'bytes'>, time = '') => {
+    found += 1;
+    if (options.output === 'json') return writeJson(row);
+    const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
+    return writeData(`${`${row.version.padEnd(20)}  ${summary.padEnd(16)}  ${time}`.trimEnd()}\n`);
+  };
   for await (const row of listVersions(createClient(options), validKey)) {
-    found += 1;
     oldest = row.version;
-    const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
-    if (options.output === 'json') await writeJson(row);
-    else await writeData(`${row.version.padEnd(20)}  ${summary}\n`);
+    await print(row);
   }
-  for await (const row of options.archive === undefined
-    ? []
-    : archivedVersions(options.archive, validKey, options)) {
-    if (oldest !== '' && !isNewerVersion(oldest, row.version)) continue;
-    found += 1;
-    const summary = row.deleted ? 'deleted' : `${row.bytes} bytes`;
-    if (options.output === 'json') await writeJson(row);
-    else await writeData(`${row.version.padEnd(20)}  ${summary.padEnd(16)}  ${row.time}\n`);
-  }
+  const archived = options.archive === undefined ? [] : archivedVersions(options.archive, validKey, options);
+  for await (const row of archived)
+    if (oldest === '' || isNewerVersion(oldest, row.version)) await print(row, row.time);
   if (found > 0) return 'done';
   printNotice(`no history is retained for key ${JSON.stringify(key)}`);
   return 'no';

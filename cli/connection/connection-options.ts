@@ -1,5 +1,5 @@
 /** Connection options shared by all commands: the target cluster, credentials and timeout. */
-import { bytes, connect, type Codec, type Collection } from '../../client/src/index.js';
+import { bytes, connect, whoami, type Codec, type Collection } from '../../client/src/index.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { fetchWithCa } from './custom-ca-fetch.js';
 import { UsageError } from '../exit-codes.js';
@@ -71,4 +71,16 @@ export function createClient(options: ConnectionOptions, contentType?: string): 
 function readEnvironment(name: string): string | undefined {
   const text = process.env[name];
   return text === '' ? undefined : text;
+}
+
+/** Long-running commands tolerate longer outages, because aborting would waste the work already done. */
+const minBulkTimeoutMs = 50_000;
+
+/**
+ * Checks connectivity and returns the per-request timeout in milliseconds. Throws `KvorumError` if the check
+ * fails.
+ */
+export async function bulkRequestTimeoutMs(options: ConnectionOptions): Promise<number> {
+  await whoami(createClient(options));
+  return Math.max(minBulkTimeoutMs, options.timeout);
 }

@@ -1,4 +1,5 @@
-/** Checks that the cluster's ports are free before any process is started. */
+/** Checks that the cluster's ports are free before any process is started, and finds spare ones. */
+import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { AddressError, listenOn } from '../../platform/listen.js';
 import type { PlannedPort } from './process-plan.js';
@@ -48,5 +49,24 @@ async function tryPort(host: string, port: number): Promise<AddressError | null>
   } catch (error) {
     if (error instanceof AddressError) return error;
     throw error;
+  }
+}
+
+/** Range of candidate ports, below the ephemeral ports of Linux. */
+const firstPort = 17_400;
+const lastPort = 32_000;
+const maxAttempts = 20;
+
+/**
+ * Returns a `--port` with which all ports are free, or the last candidate if none is. Candidates are random:
+ * the ports are bound only later, so concurrent restores would otherwise choose the same ones.
+ */
+export async function findFreeBasePort(
+  host: string,
+  portsWith: (port: number) => readonly PlannedPort[],
+): Promise<number> {
+  for (let attempt = 1; ; attempt += 1) {
+    const port = randomInt(firstPort, lastPort);
+    if (attempt === maxAttempts || (await checkPortsFree(host, portsWith(port), 0)) === null) return port;
   }
 }

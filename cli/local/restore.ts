@@ -19,7 +19,7 @@ import type { Display } from './display.js';
 import { LocalCluster } from './local-cluster.js';
 import { sharedArguments, planProcesses, type PlannedProcess } from './process-plan.js';
 import { readRestoreSettings } from './restore-settings.js';
-import { findFreeBasePort } from './free-ports.js';
+import { findFreeBasePort } from './port-check.js';
 
 const interruptedExitCode = 130;
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */

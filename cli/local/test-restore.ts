@@ -34,7 +34,7 @@ import { fetchClusterStatus } from './status-client.js';
 import { peerPortOffset } from './config.js';
 import { parseStartupError } from './managed-process.js';
 import { restoreSettings } from './restore-settings.js';
-import { findFreeBasePort } from './free-ports.js';
+import { findFreeBasePort } from './port-check.js';
 
 const exitCodes = { good: 0, bad: 1, untried: 3 } as const;
 

@@ -120,3 +120,13 @@ function retry(call: CallState, outcome: AttemptOutcome, input: RetryInput): Ret
   }
   return { type: 'repeat', pauseMs, switchEndpoint: !hasResponse || outcome.status !== 429, cost };
 }
+
+/** Picks the initial endpoint index from a random `random` in [0, 1), to spread clients across workers. */
+export function firstEndpoint(count: number, random: number): number {
+  return Math.floor(random * count) % count;
+}
+
+/** Returns the endpoint to use after a failure. Of several concurrent failures, only the first advances. */
+export function nextEndpoint(current: number, failed: number, count: number): number {
+  return current === failed ? (failed + 1) % count : current;
+}

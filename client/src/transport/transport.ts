@@ -2,11 +2,10 @@
  * Sends requests with retries and endpoint failover until they succeed or time out. All network I/O happens
  * here. The retry decisions are made in `retry-policy.ts`.
  */
-import { nextEndpoint, firstEndpoint } from './endpoint-selection.js';
 import { InvalidRequestError } from '../errors.js';
 import { toClientError } from './error-mapping.js';
 import type { Fetch, FetchInit } from './fetch.js';
-import { recordAttempt, decideRetry, type CallState, type FailedAttempt } from './retry-policy.js';
+import { recordAttempt, decideRetry, firstEndpoint, nextEndpoint, type CallState, type FailedAttempt } from './retry-policy.js';
 import { parseResponse, type ParsedResponse } from './response.js';
 import { RetryBudget } from './retry-budget.js';
 import { sleep, withTimeout } from './timeout.js';

@@ -1,8 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
-import { nextEndpoint, firstEndpoint } from '../../../client/src/transport/endpoint-selection.js';
 import {
   recordAttempt,
-  decideRetry,
+  decideRetry, firstEndpoint, nextEndpoint,
   type CallState,
   type RetryInput,
   type AttemptOutcome,

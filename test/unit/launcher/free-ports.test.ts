@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { findFreeBasePort } from '../../../cli/local/free-ports.js';
+import { findFreeBasePort } from '../../../cli/local/port-check.js';
 
 it('does not give the same port to all restores that have yet to bind it', async () => {
   const chosen = new Set<number>();
