@@ -152,7 +152,7 @@ describeWith('chromium')('the data browser', () => {
       .getByRole('button', { name: /^Show version/ })
       .nth(1)
       .click();
-    const past = page.getByRole('heading', { name: /^Version / });
+    const past = page.getByRole('heading', { name: /^Version \d/ });
     await past.waitFor();
     await button(page, 'Restore this version').click();
     await past.waitFor({ state: 'hidden' });
