@@ -11,7 +11,11 @@ import {
 import type { CommandOutcome } from '../exit-codes.js';
 import { readInput, Spool } from '../input-file.js';
 import { printNotice, writeData, writeJson } from '../output.js';
-import { bulkRequestTimeoutMs, createClient, type ConnectionOptions } from '../connection/connection-options.js';
+import {
+  bulkRequestTimeoutMs,
+  createClient,
+  type ConnectionOptions,
+} from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { isBackupTarget, verifyBackups, type VerifyBackupOptions } from './backup.js';
 import { parseTimestamp, sharedHelp, type CommandRunner } from './definition.js';

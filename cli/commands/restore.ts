@@ -16,7 +16,11 @@ import { runningClusterId, defaultBackupTarget } from './backup.js';
 import { findController, isLoopback } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
-import { bulkRequestTimeoutMs, createClient, type ConnectionOptions } from '../connection/connection-options.js';
+import {
+  bulkRequestTimeoutMs,
+  createClient,
+  type ConnectionOptions,
+} from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { parseTimestamp, sharedHelp, type CommandRunner } from './definition.js';
 

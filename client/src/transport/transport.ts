@@ -5,7 +5,14 @@
 import { InvalidRequestError } from '../errors.js';
 import { toClientError } from './error-mapping.js';
 import type { Fetch, FetchInit } from './fetch.js';
-import { recordAttempt, decideRetry, firstEndpoint, nextEndpoint, type CallState, type FailedAttempt } from './retry-policy.js';
+import {
+  recordAttempt,
+  decideRetry,
+  firstEndpoint,
+  nextEndpoint,
+  type CallState,
+  type FailedAttempt,
+} from './retry-policy.js';
 import { parseResponse, type ParsedResponse } from './response.js';
 import { RetryBudget } from './retry-budget.js';
 import { sleep, withTimeout } from './timeout.js';

@@ -141,7 +141,7 @@ describeWith('chromium')('the status page', () => {
     process.kill(await cluster.pidOf(primary), 'SIGKILL');
     await row.getByText('unreachable', { exact: true }).waitFor({ timeout: waitMs });
     const events = page.getByRole('region', { name: 'Events', exact: true });
-    await events.getByText(`${primary} is lost: `).waitFor({ timeout: waitMs });
+    await events.getByText(`${primary} is unreachable: `).waitFor({ timeout: waitMs });
     await events
       .getByText(/^(Warning: )?\d+ partitions? failed over in \d+ ms$/)
       .first()

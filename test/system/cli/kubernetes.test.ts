@@ -63,7 +63,7 @@ describe('a cluster in Kubernetes', () => {
     const { code, stdout, stderr } = await run(['put', 'key', 'value', '-o', 'json']);
     expect({ code, stderr }).toEqual({
       code: 0,
-      stderr: expect.stringContaining('store kv in namespace default'),
+      stderr: expect.stringContaining('cluster kv in namespace default'),
     });
     expect(deaths.length).toBe(1);
     const names = store.store.writes.slice(before).map(({ idempotencyKey }) => idempotencyKey);

@@ -1,7 +1,9 @@
 import { describe, expect, it } from '@jest/globals';
 import {
   recordAttempt,
-  decideRetry, firstEndpoint, nextEndpoint,
+  decideRetry,
+  firstEndpoint,
+  nextEndpoint,
   type CallState,
   type RetryInput,
   type AttemptOutcome,
