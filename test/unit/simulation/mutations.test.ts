@@ -69,8 +69,8 @@ describe('mutations', () => {
     );
     expect(found).toEqual([
       ['ack-after-durable everywhere', 'invariant'],
-      ['ack-after-durable in core/replication/follower/log-receiver take', null],
-      ['ack-after-durable in core/replication/follower/log-receiver take 2', 'invariant'],
+      ['ack-after-durable in core/replication/follower/log-receiver appendEntries', null],
+      ['ack-after-durable in core/replication/follower/log-receiver appendEntries 2', 'invariant'],
     ]);
   });
 
