@@ -6,10 +6,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { pino } from 'pino';
-import { auditLevels, type AuditLevel } from './auth-mode.js';
-
-export { auditLevels };
-export type { AuditLevel };
+import type { AuditLevel } from './auth-mode.js';
 
 export interface AuditRecord {
   /** `would-deny`: the request was allowed, but would be rejected if the policy were enforced. */

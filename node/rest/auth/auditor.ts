@@ -1,6 +1,7 @@
 /** Decides which requests are recorded in the audit log, and builds their records. */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import type { AuditLevel, AuditRecord } from '../../../platform/access/audit-log.js';
+import type { AuditRecord } from '../../../platform/access/audit-log.js';
+import type { AuditLevel } from '../../../platform/access/auth-mode.js';
 import type { ApiRequest } from '../request-types.js';
 import type { AuthContext } from './authorizer.js';
 import { isWritePermission, permissionScope, requiredPermissions } from './required-permissions.js';

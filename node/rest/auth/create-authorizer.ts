@@ -2,7 +2,8 @@
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { watchPolicyFile } from '../../../platform/access/policy-file-watcher.js';
 import { parsePolicy, compileFilePolicy } from '../../../platform/access/compiled-policy.js';
-import { AuditLog, type AuditLevel } from '../../../platform/access/audit-log.js';
+import { AuditLog } from '../../../platform/access/audit-log.js';
+import type { AuditLevel } from '../../../platform/access/auth-mode.js';
 import { isInternalAuthorization } from '../../../platform/access/internal-token.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { Logger } from '../../../platform/logger.js';

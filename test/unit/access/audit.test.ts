@@ -8,7 +8,8 @@ import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import type { ApiRequest } from '../../../node/rest/request-types.js';
 import { getCommand } from '../../../node/service/operations/get.js';
-import { AuditLog, type AuditLevel } from '../../../platform/access/audit-log.js';
+import { AuditLog } from '../../../platform/access/audit-log.js';
+import type { AuditLevel } from '../../../platform/access/auth-mode.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 
