@@ -107,7 +107,7 @@ export function entryToJson({ key, value, version }: Entry<Uint8Array>): object 
  */
 export async function runWrite<Result>(write: () => Promise<Result>): Promise<Result> {
   const interrupted = () => {
-    printNotice('interrupted: the write may or may not have been applied');
+    printNotice('interrupted: the write may have been applied, or may be applied later');
     process.kill(process.pid, 'SIGINT');
   };
   process.once('SIGINT', interrupted);
