@@ -65,7 +65,9 @@ describeWith('chromium')('the status page of an operator without a cluster', () 
       active = controller;
       await page.locator('body[data-condition="starting"]').waitFor();
       await page.getByText('not initialized', { exact: true }).waitFor();
-      expect(await page.locator('#message').innerText()).toBe('waiting for the KvorumCluster object');
+      expect(await page.locator('#message').innerText()).toBe(
+        'initializing, waiting for the KvorumCluster object',
+      );
       expect(await watched.axeViolations()).toEqual([]);
       expect(await watched.policyViolations()).toEqual([]);
       expect(watched.consoleErrors).toEqual([]);
