@@ -75,11 +75,14 @@ const responseTimeoutMs = 10_000;
 const closeTimeoutMs = 10_000;
 const stepTimeoutMs = 1_000;
 const handoverPollMs = 20;
-/** Number of extra event loop iterations at shutdown, in which peers with an outdated ring are redirected. */
+/**
+ * Number of extra event loop iterations that run at shutdown, so that requests from workers with an outdated
+ * ring configuration can still be redirected.
+ */
 const finalIterations = 20;
 /**
- * An idle worker ticks this many times less often, which by default is twice per heartbeat. A controller
- * message wakes it.
+ * Factor by which the tick interval grows while the worker is idle. With the default settings, an idle worker
+ * ticks twice per heartbeat. A message from the controller restores the normal interval.
  */
 const idleTicks = 5;
 
@@ -290,8 +293,8 @@ async function serve(
 }
 
 /**
- * Opens the local store. If it has lost data, quarantines it and creates an empty one, which is then rebuilt
- * from peers.
+ * Opens this worker's database files (the local store). If they have lost data, moves them to quarantine and
+ * creates an empty store, which is then rebuilt from other workers.
  */
 async function openStore(
   { clusterId, dataDir }: WorkerConfiguration,
@@ -337,7 +340,10 @@ async function openStore(
   }
 }
 
-/** Deletes quarantined files. On failure they are still reported, so the controller repeats the command. */
+/**
+ * Deletes the files of a quarantined local store. If that fails, the worker keeps reporting them, so the
+ * controller repeats the delete command.
+ */
 async function deleteQuarantined(number: number): Promise<void> {
   await deleteQuarantinedStore(configuration.dataDir, number).catch((error: unknown) =>
     logger.warn('failed to delete quarantined files', { number, ...errorLogFields(error) }),

@@ -57,8 +57,9 @@ export interface Log {
    */
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void;
   /**
-   * The position of the local store. It increases with every durable transaction that adds entries or changes
-   * a promise, across all boots, so a rolled-back file has a lower position.
+   * A counter that detects a log file that was rolled back to an earlier state. It persists across restarts,
+   * and increases with every durable transaction that adds entries or changes the epoch that a replica has
+   * promised to follow.
    */
   readonly position: number;
 }
@@ -86,20 +87,26 @@ export interface Table {
   valueBytes(partition: number, key: Uint8Array): number;
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
-  /** Returns the newest idempotency record that has the same scope as `recordId`. */
+  /**
+   * Returns the newest idempotency record (the stored result of a write, used to recognize retries) that has
+   * the same scope as `recordId`.
+   */
   getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
   /**
-   * Applies entries that directly follow the applied position. `done` is called when reads see them, before
-   * they are synced to disk. `full` means that there was no space and nothing was applied.
+   * Applies the next committed log entries to the table. `done` is called when reads see them, before they
+   * are synced to disk. The result `full` means that there was no disk space and nothing was applied.
    *
-   * @param dataFormat - The highest data format that the ring allows in the file.
+   * @param dataFormat - The highest data format version that the ring configuration allows in the file.
    */
   apply(
     batches: { partition: number; entries: readonly Entry[] }[],
     dataFormat: number,
     done: (outcome: 'applied' | 'full') => void,
   ): void;
-  /** Makes the table durable, and returns the applied positions that are guaranteed to survive a restart. */
+  /**
+   * Syncs the table to disk, and passes to `done` the last applied log position of each partition that is
+   * guaranteed to survive a restart.
+   */
   checkpoint(done: (synced: AppliedPosition[]) => void): void;
 
   /** Opens a consistent snapshot of one partition. Only a few may be open at a time. */
@@ -113,8 +120,8 @@ export interface Table {
   closeSnapshot(handle: number): void;
 
   /**
-   * Stages a snapshot chunk alongside the existing rows. Chunk 0 discards any earlier staged rows. With
-   * `last`, the snapshot is durable before `done` is called.
+   * Stores one chunk of a received snapshot in a staging area, without changing the partition's current rows.
+   * Chunk 0 discards any earlier staged rows. With `last`, the snapshot is durable before `done` is called.
    */
   stage(
     partition: number,
@@ -135,8 +142,8 @@ export interface PolicyStore {
   /** The policy found on disk at startup, or null if it is missing or unusable. */
   readonly stored: SerializedPolicy | null;
   /**
-   * Persists a policy, on a best-effort basis if the disk fails. If it does not match its hash, nothing is
-   * stored and `isValid` is false.
+   * Writes an access policy to disk; a disk failure is tolerated. If the policy does not match its hash,
+   * nothing is stored and `isValid` is false.
    */
   save(copy: SerializedPolicy, done: (isValid: boolean) => void): void;
   adopt(copy: SerializedPolicy): void;
@@ -183,18 +190,24 @@ export interface LocalReplicas {
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void;
   /** Reads part of a range from one partition, as of a single point in time. */
   readRange(partition: number, epoch: number, read: RangeRead, done: RangeCallback): void;
-  /** Reads the committed entries after a position. This worker must be the primary. */
+  /**
+   * Reads a partition's committed log entries after a given log position. This worker must be the partition's
+   * primary.
+   */
   readChanges(partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): void;
   /** Reads committed entries from any replica that still has them. */
   readHistory(partition: number, read: HistoryRead, done: HistoryReadCallback): void;
-  /** Returns the partition's current log time in milliseconds, or null if this worker is not its primary. */
+  /**
+   * Returns the time of the partition's replicated clock (the log time) in milliseconds, or null if this
+   * worker is not the partition's primary.
+   */
   logTime(partition: number): number | null;
   /**
    * Calls `run` once, when the partition's commit position next advances. It may never be called if this
    * worker is not the primary.
    */
   awaitCommit(partition: number, run: () => void): void;
-  /** Returns this worker's latest ring, or null if it has none yet. */
+  /** Returns the latest ring configuration that this worker has received, or null if it has none yet. */
   ring(): RingRecord | null;
 }
 
@@ -202,11 +215,14 @@ export interface WatchRequest {
   watched: readonly WatchTarget[];
   /** The partitions that can contain the watched keys. */
   partitions: readonly number[];
-  /** The positions after which to start, or null to start now. */
+  /**
+   * The log position of each partition after which the watch starts, or null to deliver only future changes.
+   */
   since: Positions | null;
   /**
-   * Reports `live` without waiting for the primaries to confirm their leadership, which saves a round trip.
-   * The caller must then check {@link Watch.isConfirmed} before it reports that nothing has changed.
+   * If true, the watch calls `WatchSink.live` without waiting for the primaries to confirm their leadership,
+   * which saves a round trip. The caller must then check {@link Watch.isConfirmed} before it tells a client
+   * that nothing has changed.
    */
   confirmsLazily?: boolean;
 }
@@ -218,8 +234,8 @@ export interface WatchSink {
    */
   changes(changes: readonly Change[]): boolean;
   /**
-   * Called when all writes acknowledged before the watch started or resumed have been delivered. Returning
-   * false pauses the watch, and its positions then stop advancing.
+   * Called when the watch has caught up: all writes acknowledged before it started or resumed have been
+   * delivered. Returning false pauses the watch, which also stops its log positions from advancing.
    */
   live(): boolean;
   /** Called when the changes after the watch's position are no longer available. The watch has ended. */
@@ -230,7 +246,7 @@ export interface WatchSink {
 
 export interface Watch {
   start(): void;
-  /** Resumes delivery after the sink has paused it. */
+  /** Resumes the delivery of changes after a `WatchSink` method has paused the watch by returning false. */
   resume(): void;
   /** Returns the position up to which changes have been delivered, for each partition. */
   positions(): Positions;
@@ -253,11 +269,11 @@ export interface KvBackend {
   history(query: HistoryQuery, done: (result: HistoryResult) => void): void;
   /** Creates a watch. The caller must start it. */
   watch(request: WatchRequest, sink: WatchSink): Watch;
-  /** Returns this worker's latest ring, or null if it has none yet. */
+  /** Returns the latest ring configuration that this worker has received, or null if it has none yet. */
   ring(): RingRecord | null;
 }
 
-/** Builds a new local store from a backup, alongside the one in use. */
+/** Restores a backup into new database files, while the worker keeps using its current ones. */
 export interface Restorer {
   /**
    * Starts or continues the requested restore, and returns its progress. `wanted` is a `RestoreSpec` as
@@ -266,7 +282,7 @@ export interface Restorer {
   advance(wanted: string, order: RestoreCommand | null): RestoreState;
 }
 
-/** Writes this worker's part of full backups and of the log archive. */
+/** Handles the controller's commands to write this worker's share of a full backup or of the log archive. */
 export interface BackupHandlers {
   handleCommand(controller: string, handleCommand: BackupCommand): void;
   /** Handles a log archive command. */
@@ -283,7 +299,7 @@ export interface KeyRestoreHandler {
 export interface WorkerOptions {
   id: WorkerId;
   clusterId: string;
-  /** Unique ID of this boot. */
+  /** Unique ID of this start (boot) of the worker process. */
   runId: string;
   limits: Limits;
   /** The state of the local store when it was opened. */
@@ -295,17 +311,22 @@ export interface WorkerOptions {
   /** Returns the bytes queued for a peer, excluding low-priority messages. Defaults to 0. */
   queuedTo?: (peer: WorkerId) => number;
   controllers: Controllers;
-  /** If omitted, this worker cannot restore a local store. */
+  /** Restores this worker's database files from a backup. If omitted, the worker cannot do that. */
   restorer?: Restorer;
-  /** If omitted, this worker cannot write backups. */
+  /** Handles the controller's backup commands. If omitted, this worker cannot write backups. */
   backups?: BackupHandlers;
   keyRestores?: KeyRestoreHandler;
   checksum: Checksum;
-  /** Omitted if the cluster does not distribute the access policy. */
+  /**
+   * Persists the access policy received from the controller. Omitted if the cluster does not distribute one.
+   */
   access?: PolicyStore;
   /** Returns the kinds of configuration that are currently rejected. They are reported to controllers. */
   rejectedConfiguration?: () => ConfigurationKind[];
-  /** The read mode. Defaults to `lease`. */
+  /**
+   * How a primary keeps reads linearizable: with a read lease (`lease`, the default) or by confirming them
+   * with a quorum.
+   */
   reads?: ReadMode;
   /** Whether write latency is measured. Defaults to true. */
   timesWrites?: boolean;
@@ -316,8 +337,9 @@ export interface WorkerOptions {
   /** Deletes the files of the quarantined local store with this number. */
   deleteQuarantined: (number: number) => void;
   /**
-   * Quarantines the local store and exits the process; the next boot creates a new one. If `isKept` is set,
-   * it may hold the only copy of some data and must never be deleted automatically.
+   * Takes this worker's database files out of use (quarantine) and exits the process; the next start creates
+   * new ones. `isKept` means that the files may hold the only copy of some data, so they must never be
+   * deleted automatically.
    */
   stop: (reason: string, isKept: boolean) => void;
 }

@@ -1,5 +1,6 @@
 /**
- * Entry point of `kvorum unquarantine DIR [N]`, which returns a quarantined local store to its worker.
+ * Entry point of `kvorum unquarantine DIR [N]`, which puts a worker's quarantined database files back into
+ * use.
  */
 import { DataDirectoryLockedError } from './storage/storage-error.js';
 import { UnquarantineError, requestUnquarantine, unquarantine } from './storage/unquarantine.js';

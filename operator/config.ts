@@ -44,7 +44,7 @@ const mode = enumSetting({
   choices: deploymentModes,
 });
 
-/** Settings common to both modes. */
+/** Settings that the controller process has in both local and Kubernetes mode. */
 export const processSettings = {
   mode,
   ...originSettings,

@@ -25,25 +25,32 @@ export interface ControllerLogEvent {
 }
 
 /**
- * Factor by which an idle controller's tick interval grows. Kept small: only ticks detect missed heartbeats.
+ * Factor by which the tick interval grows while the controller is idle. It is small because missed heartbeats
+ * are detected only on a tick.
  */
 export const idleTickFactor = 4;
 
 export interface ControllerOptions {
-  /** Unique among the controllers of a cluster. */
+  /** ID of this controller, unique among the controllers of a cluster. */
   id: string;
   clusterId: string;
   limits: Limits;
-  /** Partition count of the initial ring. Ignored once a ring exists. */
+  /** Number of partitions of a new cluster. Ignored once a ring configuration exists. */
   partitionCount: number;
   /**
-   * Desired replication factor. A change is applied to the ring, and then to the partitions, one voter at a
-   * time. Null selects the default: the number of workers, up to three.
+   * Desired replication factor. A change is first recorded in the ring configuration, and partitions then add
+   * or remove one voter at a time. Null selects the default: the number of workers, up to three.
    */
   replicationFactor: number | null;
-  /** Deployment ID of the ring store. See `core/protocol/model/boot-id.ts`. */
+  /**
+   * The deployment ID, which distinguishes this installation from clones of its disks. See
+   * `core/protocol/model/boot-id.ts`.
+   */
   deploymentId: string;
-  /** Returns the code with which an administrator confirmed the data loss reported in the status, or ''. */
+  /**
+   * Returns the token with which an administrator has confirmed the data loss reported in the cluster status,
+   * or '' if there is none.
+   */
   confirmedLossToken?: () => string;
   /** A `RestoreSpec` as JSON, from which a new cluster is restored; '' to start empty. */
   restore?: string;
@@ -56,8 +63,8 @@ export interface ControllerOptions {
   stats?: OperatorStats;
   observe: (note: ControllerLogEvent) => void;
   /**
-   * Called once when the controller halts. It stays halted, and reports that in its status, until the problem
-   * in `reason` is fixed.
+   * Called once when the controller halts because of the problem described in `reason`. The controller stays
+   * halted, and reports that in its status, until the problem is fixed.
    */
   stop: (reason: string) => void;
   /** Called when an event ends the idle state, so that the caller can schedule the next tick early. */
@@ -111,7 +118,7 @@ export class Controller implements ControllerInbox {
     });
   }
 
-  /** Loads the ring and starts the controller. `workersExpected` may be called before this. */
+  /** Loads the ring configuration and starts the controller. `workersExpected` may be called before this. */
   start(): void {
     this.running = true;
     this.step({ type: 'expected', workers: this.expected });
@@ -141,8 +148,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Prepares for shutdown by no longer starting non-urgent work. Returns true once no reconfiguration is in
-   * progress or pending in the ring.
+   * Prepares for shutdown: the controller starts no more non-urgent work. Returns true once no partition
+   * reconfiguration is running or recorded as pending.
    */
   finish(): boolean {
     this.machine.finish();
@@ -166,7 +173,7 @@ export class Controller implements ControllerInbox {
     return this.machine.controllerView(this.options.clock.now());
   }
 
-  /** Returns the latest ring known to this controller, or null if there is none. */
+  /** Returns the latest ring configuration known to this controller, or null if there is none. */
   ring(): RingRecord | null {
     return this.machine.ring();
   }

@@ -29,15 +29,17 @@ export interface Timers extends Clock {
  */
 export type ProcessExitWatcher = (address: Address, ended: () => void) => () => void;
 
-/** Opaque identifier of one version of the persisted ring, like a Kubernetes resourceVersion. */
+/**
+ * Opaque identifier of one version of the persisted ring configuration, like a Kubernetes resourceVersion.
+ */
 export type Revision = string;
 
-/** Linearizable storage for the ring. Reads are linearizable too, and are never served from a cache. */
+/** Linearizable storage for the ring configuration. Reads are never served from a cache. */
 export interface RingStore {
   load(done: (result: RingLoadOutcome) => void): void;
   /**
-   * Compare-and-swap: replaces the ring if its revision is still `expected`, or creates it if `expected` is
-   * null and none exists. `notes` are stored atomically with it.
+   * Compare-and-swap: replaces the ring configuration if its revision is still `expected`, or creates it if
+   * `expected` is null and none exists. The metadata in `notes` is stored in the same atomic write.
    */
   swap(
     expected: Revision | null,

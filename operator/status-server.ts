@@ -32,7 +32,10 @@ import type { SseClients } from './status-page/sse-clients.js';
 export interface StatusSource {
   status: () => ClusterStatus;
   ring: () => RingRecord | null;
-  /** Returns each worker's restart safety, or null if another controller is active or there is no ring. */
+  /**
+   * Returns, for each worker, whether it can be restarted safely. Returns null if another controller is
+   * active or there is no ring configuration.
+   */
   safety: () => RestartSafety[] | null;
   /** Returns the data browser URL of a worker that is reachable from this host, or null if there is none. */
   dataBrowser: () => string | null;
@@ -70,7 +73,10 @@ const paths = [
   '/startupz',
   '/metrics',
 ];
-/** A short timeout is sufficient, because requests have little or no body. */
+/**
+ * Request timeout of the status server, in milliseconds. It can be short because requests have little or no
+ * body.
+ */
 const requestTimeoutMs = 5_000;
 
 export function createStatusServer(options: StatusServerOptions): Server {

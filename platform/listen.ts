@@ -6,7 +6,10 @@ import type { AddressInfo, Server } from 'node:net';
 /** Error codes for binding `::` on a host without IPv6. */
 const noIpv6Codes = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 
-/** The kind of bind failure. `host` means that the address is not local, so no port would work. */
+/**
+ * The reason why binding an address failed. `host` means that the IP address does not belong to this machine,
+ * so no other port would work either.
+ */
 type AddressFault = 'host' | 'taken' | 'forbidden' | 'other';
 
 export class AddressError extends StartupError {

@@ -16,8 +16,8 @@ import type { Logger } from './logger.js';
 
 export const failureExitCode = 1;
 /**
- * Exit code that requests an immediate restart, so that the process starts with different data files. Not an
- * error.
+ * Exit code with which a process asks to be restarted immediately, in order to open different data files. It
+ * does not indicate an error.
  */
 export const restartExitCode = 3;
 
@@ -102,8 +102,9 @@ export function errorLogFields(error: unknown): Record<string, unknown> {
 }
 
 /**
- * Calls `stop` on SIGHUP, but only if the process is attached to a terminal. Otherwise (`nohup`, a service)
- * it must keep running, and a handler is needed because Node resets an inherited ignore disposition.
+ * Calls `stop` on SIGHUP, but only if the process is attached to a terminal. Under `nohup` or a service
+ * manager the signal is ignored. That needs an explicit handler, because Node.js does not inherit the
+ * parent's setting to ignore it.
  */
 export function stopOnHangUp(stop: () => void): void {
   const isAtTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;

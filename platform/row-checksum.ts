@@ -1,6 +1,7 @@
 /**
- * Rows and idempotency records as tables and backups store them, and their checksums. Each checksum includes
- * the partition, so that a misplaced row is detected.
+ * Defines the stored form of rows and idempotency records, in both the database and backups, and computes
+ * their checksums. Each checksum covers the partition number, so that a row in the wrong partition is
+ * detected.
  */
 import { crc32 } from 'node:zlib';
 import { continueChecksum } from './checksum.js';

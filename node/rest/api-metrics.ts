@@ -40,7 +40,7 @@ export class ApiMetrics {
     metrics.total(requestMetrics.failures, () => this.failureCounts());
   }
 
-  /** Counts a request without recording its latency, for rejected requests and long polls. */
+  /** Counts a request without recording its latency. Used for rejected requests and long polls. */
   count(method: string, status: number): void {
     this.requests.count(method, status);
   }
@@ -53,7 +53,10 @@ export class ApiMetrics {
     this.seconds[row]?.[Math.floor(status / 100) - 2]?.record(tookMs / 1_000);
   }
 
-  /** Counts an outcome if the operation was not applied or its result is unknown. */
+  /**
+   * Counts a failed read or write: one that was not applied, or whose result is unknown. Other outcomes are
+   * ignored.
+   */
   outcome(operation: 'read' | 'write', outcome: WriteOutcome | ReadOutcome): void {
     if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') return;
     const reason = outcome.type === 'unknown' ? 'outcome_unknown' : failureLabels[outcome.reason];

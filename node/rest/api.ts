@@ -32,7 +32,7 @@ export interface ApiOptions extends AllowedOrigins {
   probes: Probes;
   limits: Limits;
   clock: Clock;
-  /** Times out requests that wait. Defaults to the system's timers. */
+  /** The timers that end long polls and other waiting requests. Defaults to the system's timers. */
   timers?: Timers;
   logger: Logger;
   metrics: Metrics;
@@ -43,7 +43,7 @@ export interface ApiOptions extends AllowedOrigins {
   statusPageUrl?: string | null;
   /** Client TLS settings. Defaults to plaintext only. */
   tls?: ClientTls;
-  /** Loopback authentication bypass. Disabled by default. */
+  /** Lets clients that connect through the loopback address skip authentication. Disabled by default. */
   loopbackBypass?: LoopbackBypass;
   /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
   routes?: readonly DataRoute[];
@@ -54,11 +54,20 @@ export interface ApiOptions extends AllowedOrigins {
 export interface Api {
   /** The server, which is not listening yet. */
   server: Server;
-  /** Shared with the other HTTP servers of the process. */
+  /**
+   * Handles unexpected exceptions in request handlers. The other HTTP servers of the process share this
+   * instance.
+   */
   faults: RequestErrorBoundary;
-  /** Keeps serving, but makes every further response ask its client to reconnect elsewhere. */
+  /**
+   * Prepares for shutdown: requests are still served, but every further response asks its client to reconnect
+   * to another worker.
+   */
   leave(): void;
-  /** Terminates long-running requests that are no longer permitted. Call after `tls` or `door` changes. */
+  /**
+   * Terminates long-running requests that are no longer permitted. Call it after the TLS mode or the loopback
+   * authentication bypass has changed.
+   */
   recheck(): void;
   /** Stops listening and drains the connections. Those still open after `timeoutMs` are aborted. */
   close(timeoutMs: number): Promise<void>;

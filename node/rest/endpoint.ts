@@ -12,13 +12,20 @@ export type Respond = (response: HttpResponse) => void;
 export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   /** True if `perform` passes the request to `KvService.execute`, which then authorizes and audits it. */
   readonly executesCommands?: boolean;
-  /** Larger request bodies are rejected, if possible before they are read. */
+  /**
+   * Maximum size of a request body, in bytes. Larger bodies are rejected, if possible before they are read.
+   */
   readonly bodyBytesMax: number;
-  /** Returns the error for a larger body. Endpoints that accept no body omit it. */
+  /**
+   * Returns the error for a body that exceeds `bodyBytesMax`. Endpoints that accept no body omit this method.
+   */
   bodyTooLarge?(): KvorumError;
   /** Parses the request head. Throws `KvorumError` if the request can be rejected before its body is read. */
   accept(head: RequestHead, target: SplitTarget): Request;
-  /** Parses a body that names keys. The returned request is authorized again. Throws `KvorumError`. */
+  /**
+   * Completes the parsed request from its body, for endpoints whose body contains the keys. The returned
+   * request is authorized again. Throws `KvorumError` if the body is invalid.
+   */
   complete?(request: Request, body: Uint8Array): Request;
   /** Performs the request and calls `respond` exactly once. `body` must not change afterwards. */
   perform(request: Request, caller: Caller, respond: Respond, body: Uint8Array): void;

@@ -1,12 +1,13 @@
 /**
- * The boundary between request handling and the replicated state.
+ * Wraps the key-value backend so that any exception in it terminates the process.
  *
- * Calls into the store run the coordinator and the replication state machine on the caller's stack. An
- * exception there can leave a step half done, so it must not reach the handlers that fail a single request.
+ * Calls into the backend run the coordinator and the replication state machine on the caller's stack. An
+ * exception there can leave replicated state half updated, so it must not be caught by the handlers that fail
+ * only a single request.
  */
 import type { KvBackend, Watch } from '../ports.js';
 
-/** Returns a store that passes every exception thrown by `store`, or by one of its watches, to `fatal`. */
+/** Wraps `store` so that every exception thrown by it, or by one of its watches, is passed to `fatal`. */
 export function withFailStop(store: KvBackend, fatal: (error: unknown) => never): KvBackend {
   const guarded = <T>(apiRequest: () => T): T => {
     try {

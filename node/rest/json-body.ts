@@ -2,7 +2,10 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { malformedBody } from '../service/json-fields.js';
 
-/** Request bodies are nested less deeply. */
+/**
+ * Maximum nesting depth that is searched for invalid UTF-8. Valid request bodies are never nested this
+ * deeply.
+ */
 const depthMax = 4;
 
 /** Parses a JSON body, or throws `malformed-body`. Invalid UTF-8 is rejected, because replacement characters would merge distinct keys. */

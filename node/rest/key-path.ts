@@ -61,8 +61,8 @@ function percentDecode(text: string): Buffer | null {
 }
 
 /**
- * Returns the key of a request: the path after `prefix`, or the `key` parameter if the path is shorter than
- * `prefix`. Throws `malformed-key`.
+ * Returns the key that a request addresses: the part of the path after `prefix`, or the `key` query parameter
+ * if the path has no such part. Throws `malformed-key`.
  */
 export function parseRequestKey(
   path: string,

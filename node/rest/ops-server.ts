@@ -12,10 +12,13 @@ import {
 import type { RequestErrorBoundary } from '../../platform/http/request-error-boundary.js';
 
 const connectionsMax = 256;
-/** A short timeout suffices because these requests have no body. */
+/**
+ * Request timeout of the probe and metrics server, in milliseconds. It can be short because these requests
+ * have no body.
+ */
 const requestTimeoutMs = 5_000;
 
-/** Creates the server, which is not listening yet. */
+/** Creates the HTTP server for health probes and metrics. The caller must make it listen. */
 export function createOpsServer(options: ProbeOptions, faults: RequestErrorBoundary): Server {
   const app = express();
   app.disable('x-powered-by');

@@ -17,7 +17,10 @@ export function checkIdempotencyKey(idempotencyKey: string | null, lengthMax = 2
   );
 }
 
-/** Throws `malformed-header` if a write has a condition that it would otherwise ignore. */
+/**
+ * Throws `malformed-header` if the request has a conditional header. Used for writes that do not support
+ * conditions, so that the header is not silently ignored.
+ */
 export function rejectConditions({
   ifMatch,
   ifNoneMatch,
@@ -27,7 +30,10 @@ export function rejectConditions({
   throw new KvorumError('malformed-header', `Nothing was applied: ${name} does not apply to this request.`);
 }
 
-/** Parses a non-negative decimal number, as programming languages print it. Returns NaN for other text. */
+/**
+ * Parses a non-negative decimal number, in the notations that programming languages print. Returns NaN for
+ * other text.
+ */
 export function parseDecimal(text: string): number {
   return /^\d+(?:\.\d+)?(?:[eE]-\d+)?$/.test(text) ? Number(text) : NaN;
 }

@@ -1,4 +1,7 @@
-/** Every request of the API that is authorized. `auth/required-permissions.ts` returns the permissions for each. */
+/**
+ * The types of all API requests that require authorization. `auth/required-permissions.ts` returns the
+ * permissions for each.
+ */
 import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
 import type { RowRequest } from '../service/import/import-file.js';
@@ -9,7 +12,10 @@ export type ImportRequest = { type: 'import' } | RowRequest;
 export type StatusRequest =
   /** A request for cluster status, which involves no key. */
   | { type: 'view' }
-  /** A request for a key's placement. `isOwn` is set if another worker forwarded it for its client. */
+  /**
+   * A request to explain which workers store a key. `isOwn` asks for this worker's own view, and is set when
+   * another worker forwards the request.
+   */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 
 export type ApiRequest = Command | WatchCommand | ImportRequest | StatusRequest;

@@ -1,6 +1,7 @@
 /**
- * Claims that wait for a job on this worker, in one FIFO list per queue. Each list has one watch. A new job
- * wakes one waiter, which wakes the next if it got a job, so idle waiters cause no requests to the primary.
+ * Manages the claim requests that are waiting on this worker for a job to become available. Each job queue
+ * has one FIFO list of waiting requests and one watch. A new job wakes the first request, which wakes the
+ * next one if it got a job. Waiting requests therefore cause no load on the primary.
  */
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
@@ -11,9 +12,11 @@ export interface WaitingClaim {
   queue: Uint8Array;
   waitMs: number;
   caller: { readonly isGone: boolean; onRevoked(end: () => void): void };
-  /** Attempts the claim, and calls back once. `isEmpty` means that no job was available. */
+  /** Tries once to claim a job, and calls `done`. `isEmpty` means that no job was available. */
   attempt(done: (isEmpty: boolean) => void): void;
-  /** Called once, with the time between the arrival of the request and its last attempt. */
+  /**
+   * Completes the claim request. Called once, with the milliseconds between its arrival and its last attempt.
+   */
   finish(waitedMs: number): void;
 }
 
@@ -21,7 +24,10 @@ interface Waiter extends WaitingClaim {
   startedAt: number;
   attemptedAt: number;
   isAttempting: boolean;
-  /** The attempt in flight is the last one. */
+  /**
+   * Whether the claim attempt in progress is the final one, after which the request completes even without a
+   * job.
+   */
   isLast: boolean;
   cancelTimer: () => void;
 }
@@ -32,7 +38,10 @@ interface Dependencies {
   timers: Timers;
 }
 
-/** Disconnected waiters are removed when a list reaches this length, and again whenever it has doubled. */
+/**
+ * Length of a waiter list at which requests of disconnected clients are first removed from it. They are
+ * removed again whenever its length has doubled.
+ */
 const minSweepLength = 64;
 
 export class ClaimWaiters {
@@ -40,7 +49,7 @@ export class ClaimWaiters {
 
   constructor(private readonly dependencies: Dependencies) {}
 
-  /** Attempts a claim until it gets a job, fails or times out. */
+  /** Adds a claim request, and retries it until it gets a job, fails or times out. */
   add(claim: WaitingClaim): void {
     const name = toKeyString(claim.queue);
     let list = this.lists.get(name);
@@ -55,7 +64,7 @@ export class ClaimWaiters {
 class WaitList implements WatchSink {
   private readonly waiters: Waiter[] = [];
   private watch: Watch | null = null;
-  /** Jobs became available while every waiter had an attempt in flight. */
+  /** Whether new jobs arrived while every waiting request already had a claim attempt in progress. */
   private hasMore = false;
   private sweepAt = minSweepLength;
 
@@ -89,7 +98,10 @@ class WaitList implements WatchSink {
     return true;
   }
 
-  /** Retries, because the watch does not report changes between the first attempt and its start. */
+  /**
+   * Called when the queue's watch has started. Retries the claim, because the watch does not report jobs that
+   * were added before it started.
+   */
   live(): boolean {
     this.wake(1);
     return true;
@@ -100,13 +112,16 @@ class WaitList implements WatchSink {
     this.startWatch();
   }
 
-  /** Completes all claims, so that their clients can try another worker. */
+  /**
+   * Called when the queue's watch has ended. Completes all waiting claim requests, so that their clients can
+   * try another worker.
+   */
   ended(): void {
     this.watch = null;
     for (const waiter of [...this.waiters]) this.attemptLast(waiter);
   }
 
-  /** Starts an attempt for the first `count` idle waiters. */
+  /** Starts a claim attempt for the first `count` waiting requests that have none in progress. */
   private wake(count: number): void {
     let left = count;
     for (const waiter of [...this.waiters]) {
@@ -145,7 +160,10 @@ class WaitList implements WatchSink {
     this.watch.start();
   }
 
-  /** Claims once more, because a silent watch does not prove that the queue is empty. */
+  /**
+   * Makes a final claim attempt before the request times out. The absence of watch events does not prove that
+   * the queue is empty.
+   */
   private attemptLast(waiter: Waiter): void {
     waiter.isLast = true;
     if (!waiter.isAttempting && !waiter.caller.isGone) this.attempt(waiter);

@@ -9,7 +9,7 @@ export function quoted(name: string): string {
   return JSON.stringify(name.length > shownLength ? `${name.slice(0, shownLength)}...` : name);
 }
 
-/** Returns the message for an issue whose schema has none. It follows the name of the field. */
+/** Returns the default message for a zod validation issue, as a fragment to append to the field's name. */
 function describeIssue(issue: z.core.$ZodRawIssue): string {
   if (issue.code === 'unrecognized_keys') {
     const allowed = Object.keys((issue.inst as z.ZodObject).shape).join(', ');
@@ -20,7 +20,7 @@ function describeIssue(issue: z.core.$ZodRawIssue): string {
 }
 
 /**
- * Returns a value as parsed by a schema.
+ * Validates and parses a value with a zod schema.
  *
  * @param where - Names the value in errors, such as `line 3`.
  * @param itemName - Names the items of a value that is an array, such as `operation`.
@@ -68,11 +68,17 @@ type Operation = z.ZodObject<{ op: z.ZodLiteral<string> }, z.core.$strict>;
 interface FieldRules<Field> {
   exactlyOne?: readonly Field[];
   atMostOne?: readonly (readonly Field[])[];
-  /** JSON Schemas of rules that the operation enforces itself. They are only published. */
+  /**
+   * Additional constraints, as JSON Schemas, that only appear in the OpenAPI specification. The operation's
+   * own code enforces them.
+   */
   documented?: readonly object[];
 }
 
-/** Returns the schema of an object without unknown fields. `rules` are both enforced and published. */
+/**
+ * Returns the schema of an object that rejects unknown fields. `rules` constrain combinations of fields; they
+ * are enforced and also appear in the OpenAPI specification.
+ */
 export function strictRow<Shape extends z.ZodRawShape>(
   shape: Shape,
   { exactlyOne, atMostOne = [], documented = [] }: FieldRules<keyof Shape & string> = {},

@@ -1,12 +1,17 @@
-/** Repeats an attempt whenever a key changes, until its result is final or the wait times out. */
+/**
+ * Implements blocking requests for one key: retries the request whenever the key changes, until the result is
+ * acceptable or the wait times out.
+ */
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Watch, WatchSink } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
 
-/** A result that may have been waited for. */
+/** The result of a request that can block until a key changes, together with the time that it waited. */
 export type WaitResult<Result> = Result & {
-  /** Milliseconds between the arrival of the request and its last attempt. Set only if it could wait. */
+  /**
+   * Milliseconds between the arrival of the request and its last attempt. Set only for a blocking request.
+   */
   waitedMs?: number;
 };
 
@@ -14,7 +19,7 @@ export interface WaitRequest<Result> {
   key: Uint8Array;
   waitMs: number;
   attempt(done: (result: Result) => void): void;
-  /** Returns whether the caller prefers waiting to receiving this result. */
+  /** Returns true if the request should keep waiting for the key to change instead of returning `result`. */
   shouldWait(result: Result): boolean;
   /** Receives the result of the last attempt. */
   done(result: WaitResult<Result>): void;
@@ -23,7 +28,7 @@ export interface WaitRequest<Result> {
 export class KeyWait<Result extends object> implements WatchSink {
   private readonly startedAt: number;
   private attemptedAt = 0;
-  /** Null if an attempt is in flight. */
+  /** The result of the latest attempt; null while an attempt is in progress. */
   private result: Result | null = null;
   private hasChanged = false;
   private isLast = false;
@@ -50,7 +55,10 @@ export class KeyWait<Result extends object> implements WatchSink {
     return true;
   }
 
-  /** Retries, because the watch does not report changes between the first attempt and its start. */
+  /**
+   * Called when the key's watch has started. Retries the request, because the watch does not report changes
+   * made before it started.
+   */
   live(): boolean {
     this.wake();
     return true;
@@ -90,7 +98,10 @@ export class KeyWait<Result extends object> implements WatchSink {
     this.watch.start();
   }
 
-  /** Retries, unless the client has disconnected: it would acquire a lock and never release it. */
+  /**
+   * Retries the request after the key has changed. If the client has disconnected, it is not retried, because
+   * it could acquire a lock that no client would release.
+   */
   private wake(): void {
     this.hasChanged = true;
     if (this.result === null || this.isFinished) return;
@@ -98,7 +109,10 @@ export class KeyWait<Result extends object> implements WatchSink {
     else this.attempt();
   }
 
-  /** Retries once more, because a silent watch does not prove that the key is unchanged. */
+  /**
+   * Makes a final attempt before the request times out. The absence of watch events does not prove that the
+   * key is unchanged.
+   */
   private attemptLast(): void {
     this.isLast = true;
     this.wake();

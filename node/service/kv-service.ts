@@ -24,13 +24,15 @@ export interface Authorizer {
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: Tagged): void;
-  /** Returns whether a caller that passed {@link check} has another permission. Records nothing. */
+  /** Returns whether a caller that passed {@link check} also has `permission`. A denial is not audited. */
   permits(caller: Caller, permission: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
-  /** Charges the request body, immediately before execution. */
+  /** Counts the request body against the caller's rate limit, immediately before the request is executed. */
   start(caller: Caller, request: Tagged, bodyBytes: number): void;
-  /** Audits a completed request and charges its response. */
+  /**
+   * Writes the audit record of a completed request, and counts its response against the caller's rate limit.
+   */
   complete(caller: Caller, request: Tagged, status: number | undefined, responseBytes: number): void;
 }
 
@@ -45,7 +47,7 @@ export interface ServiceMetrics {
 
 /** The parts of a formatted response that the audit log, the metrics and the rate limits record. */
 export interface FormattedResponse {
-  /** The protocol's result code. */
+  /** The status code of the response, such as the HTTP status. */
   readonly status: number;
   readonly body: { readonly length: number };
 }
@@ -55,14 +57,14 @@ export interface KvServiceOptions {
   limits: Limits;
   clock: Clock;
   timers: Timers;
-  /** Null disables access control. */
+  /** Authenticates and authorizes requests; null disables access control. */
   authorizer: Authorizer | null;
   metrics: ServiceMetrics;
   /** The write latencies that the status page shows. */
   latency: Pick<LatencyHistory, 'acknowledged'>;
 }
 
-/** A result that may state how long its request waited for a change. */
+/** An operation's result, with the time that a blocking request spent waiting for a change, if any. */
 type Measurable = Tagged & { waitedMs?: number };
 
 export class KvService {
@@ -156,8 +158,9 @@ export class KvService {
   }
 
   /**
-   * Authorizes a request unless that was done already, and charges its body. {@link execute} calls this and
-   * {@link record}; a protocol layer calls them itself only for requests that stream their response.
+   * Authorizes a request unless that was done already, and counts its body against the rate limit. {@link
+   * execute} calls this method and {@link record} itself. A protocol layer calls them directly only for
+   * requests that stream their response.
    *
    * @throws KvorumError if the request is rejected.
    */
@@ -166,14 +169,17 @@ export class KvService {
     this.authorizer?.start(caller, request, caller.bodyBytes);
   }
 
-  /** Audits an authorized request and charges its response, whether or not the client is still connected. */
+  /**
+   * Writes the audit record of an authorized request and counts its response against the rate limit, even if
+   * the client has disconnected.
+   */
   record(caller: Caller, request: Tagged, { status, body }: FormattedResponse): void {
     this.authorizer?.complete(caller, request, status, body.length);
   }
 
   /**
-   * Creates an import for a caller whose request has been admitted. Each row is authorized, audited, traced and
-   * measured separately.
+   * Creates an import for a caller that has already been authenticated and rate-limited. Each row is
+   * authorized, audited, traced and measured separately.
    */
   createImport(caller: Caller, settings: ImportSettings): ImportFile {
     const { store, clock, limits } = this.options;

@@ -2,11 +2,11 @@
 
 interface RenamedParameter {
   name: string;
-  /** The current values by their former spelling. */
+  /** Maps each former spelling of the parameter's values to the current one. */
   values?: ReadonlyMap<string, string>;
 }
 
-/** Query parameters by their former name. */
+/** The renamed query parameters that are still accepted, keyed by their former name. */
 export const legacyParameters: ReadonlyMap<string, RenamedParameter> = new Map([
   ['with', { name: 'owner' }],
   ['atLeast', { name: 'minVersion' }],
@@ -28,8 +28,8 @@ export const legacyParameters: ReadonlyMap<string, RenamedParameter> = new Map([
 const legacyFields = Object.entries({ with: 'owner', base64: 'valueBase64', type: 'contentType' });
 
 /**
- * Returns an unvalidated row with the current names of its fields and of its operation. If the row has both
- * names of a field, the former one remains, so that validation rejects it.
+ * Replaces the former field and operation names in an unvalidated JSON row with the current ones. If the row
+ * has both names of a field, the former one is left in place, so that validation rejects the row.
  */
 export function withCurrentNames(input: unknown): unknown {
   if (typeof input !== 'object' || input === null) return input;

@@ -33,11 +33,11 @@ import {
   transactionOperation,
 } from './store-operations.js';
 
-/** A key with its expiry. A permanent key has neither of the two fields. */
+/** A listed key with its remaining TTL or its owner key. A key that never expires has neither. */
 export interface ExpiringRow extends RangeRow {
   /** The remaining TTL in milliseconds. */
   remainingMs?: number;
-  /** The owner of a dependent key. */
+  /** The owner key, whose deletion or expiry also deletes this key. */
   owner?: Uint8Array;
 }
 
@@ -48,7 +48,7 @@ export interface ExpiringPage {
   after: Uint8Array | null;
 }
 
-/** `write` is used for transactions that only read. */
+/** The backend methods needed to list keys with their expiry. `write` only runs read-only transactions. */
 export type PageReader = Pick<KvBackend, 'list' | 'write'>;
 
 /** A read that the store could not complete. */
@@ -59,10 +59,10 @@ export class ReadFailure extends Error {
 }
 
 const internalPageRows = 1_000;
-/** Bounds the memory of transactions that each return a value. */
+/** Maximum number of concurrent read transactions. Each returns a value, so this bounds memory use. */
 export const concurrentReadsMax = 8;
 
-/** Returns the access to the store that an operation needs for {@link listWithExpiry}. */
+/** Returns the `PageReader` through which {@link listWithExpiry} reads on behalf of `caller`. */
 export function createPageReader(caller: Caller, context: OperationContext): PageReader {
   return {
     list: (query, done) => context.store.list(query, done),
@@ -113,7 +113,10 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringP
   return { type: 'found', rows, after: lastKeyOf(page) };
 }
 
-/** @param deadline - Its field `at` is the remaining time, as in a listing of internal rows. */
+/**
+ * Returns `row` with the remaining TTL or the owner key from its expiry record. `deadline.at` must be the
+ * remaining time, not an absolute time.
+ */
 function withDeadline(row: RangeRow, deadline: ExpiryRecord | undefined): ExpiringRow {
   if (deadline === undefined) return row;
   const { owner, at } = deadline;
@@ -133,7 +136,7 @@ function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array
 }
 
 /**
- * Returns the remaining delay in milliseconds of each row that is a delayed job.
+ * For each row that is a delayed queue job, returns the milliseconds until the job can be claimed.
  *
  * @throws {@link ReadFailure}
  */
@@ -153,9 +156,9 @@ export async function readDelays(
 }
 
 /**
- * Returns the deadlines that apply to the listed versions, by `versionedName`.
+ * Reads the expiry records that belong to the listed key versions. The result is keyed by `versionedName`.
  *
- * @param internalKey - Prefixes a key to give the name of its deadline.
+ * @param internalKey - Maps a key to the internal key that stores its expiry record.
  */
 async function readDeadlines(
   store: PageReader,

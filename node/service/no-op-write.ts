@@ -55,7 +55,10 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
   );
 }
 
-/** Expires an internal key that never exists. Unlike `checkpointClock`, a 0.2.0 primary supports that. */
+/**
+ * Builds a transaction that changes no data but stores an idempotency record. It expires an internal key that
+ * never exists; `checkpointClock` is not used because a primary on release 0.2.0 does not support it.
+ */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;
   const operations = [{ ...defaultOperationFields, type: 'end', key: logClockKey, contentType } as const];

@@ -15,10 +15,10 @@ export interface Tagged {
 export interface Caller {
   /** The client's credentials; null if it sent none. */
   readonly authorization: string | null;
-  /** Empty if the request has no ID. */
+  /** The request ID; an empty string if the request has none. */
   readonly requestId: string;
   readonly address: string;
-  /** The W3C `traceparent` that writes continue; null if there is none. */
+  /** The W3C `traceparent` that becomes the parent of the request's write spans; null if there is none. */
   readonly traceparent: string | null;
   /** The label under which the request is counted in the metrics. */
   readonly method: string;
@@ -34,7 +34,7 @@ export interface Caller {
 
 /** The dependencies of operations. */
 export interface OperationContext {
-  /** For reads and watches. Writes go through {@link write}. */
+  /** The key-value backend, for reads and watches. Writes must use {@link write} instead. */
   readonly store: Omit<KvBackend, 'write'>;
   readonly limits: Limits;
   readonly clock: Clock;
@@ -44,7 +44,10 @@ export interface OperationContext {
   readonly claimWaiters: ClaimWaiters;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;
-  /** Runs and measures one part of a command that was already validated and authorized, such as a batch. */
+  /**
+   * Runs a sub-command, such as one item of a batch, and records its metrics. The enclosing command must
+   * already be validated and authorized.
+   */
   run<Command, Result extends Tagged>(
     operation: Operation<Command, Result>,
     command: Command,
@@ -55,11 +58,14 @@ export interface OperationContext {
 
 /** The implementation of one type of command. */
 export interface Operation<Command, Result extends Tagged> {
-  /** Selects the metric that counts the operation's failures. */
+  /** Whether failures of this operation are counted as read failures or write failures in the metrics. */
   readonly access: 'read' | 'write';
   /** Excludes the operation from the latency metrics, because its duration depends on the amount of data. */
   readonly isLongRunning?: boolean;
-  /** The data format that the cluster must have enabled. Omitted if every supported format suffices. */
+  /**
+   * The minimum data format version that the cluster must have enabled for this operation. Omitted if every
+   * supported version works.
+   */
   readonly dataFormat?: number;
   /**
    * Throws `KvorumError` if the command is invalid.

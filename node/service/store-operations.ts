@@ -38,13 +38,19 @@ export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
 
 export interface PreconditionFailed {
   type: 'preconditionFailed';
-  /** The key's version. Null if the key is absent, or if the cause is `noOwner`. */
+  /**
+   * The key's current version. Null if the key is absent, or if the write failed because its owner key is
+   * missing (`noOwner`).
+   */
   current: Version | null;
-  /** Set if the failure was not caused by the request's explicit condition. */
+  /** The implicit precondition that failed. Omitted if the request's explicit condition failed. */
   cause?: 'noOwner' | 'nothingToKeep' | 'nothingToRenew';
 }
 
-/** The result of a write, whichever kind of log entry it used. `absent`: there was no key to delete. */
+/**
+ * The result of a put or delete, whether it ran as a plain log entry or as a transaction. `absent` means that
+ * there was no key to delete.
+ */
 export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' } | StoreFailure;
 
 const noValue = new Uint8Array(0);
@@ -112,7 +118,10 @@ function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): Trans
   return { ...defaultOperationFields, type: 'expire', key, by };
 }
 
-/** Returns the transaction conditions for a condition that passed `checkTransactionalCondition`. */
+/**
+ * Converts the condition of a write into transaction conditions. It must have passed
+ * `checkTransactionalCondition`.
+ */
 export function toTransactionConditions(
   key: Uint8Array,
   { type, versions }: Condition,
@@ -186,7 +195,10 @@ function failedPut(expiry: Expiry | null, result: TransactionResult | null): Pre
 export interface RejectedTransaction {
   type: 'rejected';
   cause: Exclude<TransactionResult['outcome'], 'done'> | 'observesDependent';
-  /** The current rows of the keys that caused the rejection. Null if the cause does not reveal them. */
+  /**
+   * The current rows of the keys that caused the rejection; null for kinds of rejection that must not
+   * disclose stored data.
+   */
   rows: TransactionResult['rows'] | null;
 }
 
@@ -197,15 +209,19 @@ export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
   Pick<TransactionResult, 'numbers' | 'rows'>;
 export type Evaluation = CommittedTransaction | TransactionFailure;
 
-/** The result of an operation whose transaction had an outcome that it cannot have. */
+/**
+ * The failure that is reported if a transaction returns an outcome that should be impossible for the
+ * operation.
+ */
 export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the primary returned no result' };
 
-/** The result of a retry whose stored result belongs to another request. */
+/** The result of a request whose idempotency key was already used for a different request. */
 export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempotency key was used before');
 
 /**
- * Rejections that return rows. Only conditions and increments cause them, and both require read permission.
- * A 0.2.0 primary attaches rows to other rejections too.
+ * The causes of a transaction rejection for which the current rows are returned to the client. They arise
+ * only from conditions and increments, which both require read permission. A primary on release 0.2.0 also
+ * attaches rows to other rejections, and those rows must be dropped.
  */
 const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 

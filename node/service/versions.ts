@@ -1,7 +1,7 @@
 /** The text form of versions, and matching a version against a condition. */
 import type { Version } from '../../core/protocol/model/operation.js';
 
-/** Matches a version in a request. It has no anchors. */
+/** Source of an unanchored regular expression that matches a key version in the form `epoch-seq`. */
 export const versionPattern = '[1-9][0-9]{0,15}-[1-9][0-9]{0,15}';
 
 /** Returns a version as `epoch-seq`. */

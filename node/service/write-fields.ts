@@ -22,7 +22,7 @@ import {
   type Put,
 } from './write.js';
 
-/** Matches a key that has a `{tag}`. */
+/** Regular expression source that matches a key with a hash tag, such as `{user1}/cart`. */
 export const tagPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';
 
 const base64Characters = /^[A-Za-z0-9+/]*={0,2}$/;
@@ -31,7 +31,10 @@ const mediaTypeMessage = 'must be a media type of at most 255 ASCII characters';
 const ttlMessage = `must be a number of seconds above 0, up to ${ttlSecondsMax}`;
 const versionMessage = 'must be a version such as 486597520-17';
 
-/** An unpaired surrogate has no UTF-8 encoding, and would be stored as another character. */
+/**
+ * Schema of a string without unpaired surrogates. They have no UTF-8 encoding and would be stored as a
+ * different character.
+ */
 const text = z
   .string({
     error: ({ input }) =>
@@ -57,7 +60,7 @@ export const versionField = z
   .meta({ pattern: `^${versionPattern}$` })
   .transform(toVersion);
 
-/** Parses to the `versions` of a {@link Condition}. */
+/** Schema of a condition's version field. Its parsed value is the `versions` field of a {@link Condition}. */
 const versionOrAny = z
   .string(`${versionMessage}, or *`)
   .meta({ pattern: `^([*]|${versionPattern})$` })
@@ -161,7 +164,10 @@ export function toPut(row: Parsed<typeof putShape>, where: string, limits: Limit
   return put;
 }
 
-/** Converts a validated row to a delete. Its key may exceed the configured limit, because stored keys can. */
+/**
+ * Converts a validated JSON row to a delete. The configured key size limit is not applied, because a stored
+ * key can be longer than the current limit.
+ */
 export function toDelete(row: Parsed<typeof deleteShape>, where: string): Delete {
   return { type: 'delete', key: toKey(row.key, where), condition: toCondition(row) };
 }

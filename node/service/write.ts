@@ -19,23 +19,26 @@ export const ifAbsent: Condition = { type: 'ifNoneMatch', versions: null };
 
 /** Specifies when a written key expires. */
 export type Expiry =
-  /** After `ttlMs` milliseconds. */
+  /** The key expires after `ttlMs` milliseconds. */
   | { type: 'ttl'; ttlMs: number }
-  /** At a wall-clock time, in milliseconds since 1970. Used by imports and restores. */
+  /** The key expires at a wall-clock time, in Unix milliseconds. Used by imports and restores. */
   | { type: 'at'; wallMs: number }
-  /** Preserves the key's current expiry time or owner. The write fails if the key is absent. */
+  /** The key keeps its current expiry time or owner key. The write fails if the key is absent. */
   | { type: 'keep' }
-  /** Together with another key of the same `{tag}`. The write fails if that key is absent. */
+  /**
+   * The key expires together with `owner`, another key with the same hash tag. The write fails if `owner` is
+   * absent.
+   */
   | { type: 'owner'; owner: Uint8Array };
 
 export interface Put {
   type: 'put';
   key: Uint8Array;
   value: Uint8Array;
-  /** Empty if the value has no content type. */
+  /** The media type of the value; an empty string if it has none. */
   contentType: string;
   condition: Condition;
-  /** Null makes the key permanent. */
+  /** When the key expires; null if it never does. */
   expiry: Expiry | null;
   /** The wall-clock time until which the key cannot be claimed as a job. Used by imports and restores. */
   notBeforeMs?: number;
@@ -49,7 +52,7 @@ export interface Delete {
 
 export type Write = Put | Delete;
 
-/** Ten years. */
+/** Maximum TTL in seconds: ten years. */
 export const ttlSecondsMax = 315_360_000;
 
 /**
@@ -137,8 +140,8 @@ export function isIfAbsent({ type, versions }: Condition): boolean {
 }
 
 /**
- * Returns the permissions that a write requires. A condition reveals the key's version, and an owner reveals
- * whether that key exists, so both require `read`.
+ * Returns the permissions that a write requires. A condition reveals the key's version, and specifying an
+ * owner key reveals whether that key exists, so both also require `read`.
  */
 export function permissionsOfWrite(write: Write): RequiredPermission[] {
   const { type, key, condition } = write;
@@ -150,7 +153,8 @@ export function permissionsOfWrite(write: Write): RequiredPermission[] {
 }
 
 /**
- * Throws `KvorumError` unless a name is valid for a queue. It needs a tag, which keeps all jobs in one partition.
+ * Throws `KvorumError` unless `queue` is a valid queue name. The name must contain a hash tag (`{tag}`),
+ * which keeps all of the queue's jobs in one partition.
  *
  * @param field - The parameter or field that contains the name.
  */

@@ -10,14 +10,14 @@ import { fetchFromProcess, StatusError } from '../../platform/http/internal-clie
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
- * Returns the caller's subject.
+ * Checks that a request may start a backup, and returns the caller's authenticated name.
  *
  * @param authorization - The request's `Authorization` header; null if it has none.
  * @throws KvorumError `unauthenticated`, `forbidden`, or `unavailable` if no worker responds.
  */
 export type BackupAuthorizer = (authorization: string | null) => Promise<string>;
 
-/** The response of `/v1/whoami`. Without access control, its rules allow everything. */
+/** A worker's response to `/v1/whoami`. If access control is disabled, the rules in it allow everything. */
 interface Caller {
   subject: string;
   rules: AccessRule[];
@@ -25,13 +25,16 @@ interface Caller {
 
 const timeoutMs = 2_000;
 const maxBytes = 1024 * 1024;
-/** Workers never apply the loopback authentication bypass to a forwarded request. */
+/**
+ * Headers that mark the request as forwarded, so that the worker authenticates it even on a loopback
+ * connection.
+ */
 const headers = { Forwarded: 'for=unknown' };
 const requirement = 'Starting a backup requires a token with read permission for all keys.';
 
 /** Creates an authorizer that uses the first response from any of the workers at `workerUrls()`. */
 export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => string[]): BackupAuthorizer {
-  /** Resolves to null if the worker rejects the credentials. */
+  /** Asks a worker to identify the caller. Resolves to null if the worker rejects the credentials. */
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
       const url = `${worker}/v1/whoami`;

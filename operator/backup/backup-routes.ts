@@ -28,10 +28,10 @@ export interface BackupRoutesOptions {
   clusterId: string;
   authorize: BackupAuthorizer;
   backups: Pick<BackupRunner, 'start' | 'current' | 'recent' | 'progress'>;
-  /** The backup scheduler; null if no target was configured at startup. */
+  /** The backup scheduler; null if no backup target was configured at startup. */
   scheduler: Pick<BackupScheduler, 'stored'> | null;
   log: Pick<LogArchiveStats, 'restorable'>;
-  /** Default target for requests that specify none; null if no target is configured. */
+  /** Where backups are written if the request names no directory; null if no backup target is configured. */
   target: TargetSpec | null;
   /** Public keys to encrypt to when a request specifies its own directory. */
   recipients: readonly string[];
@@ -82,7 +82,10 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   });
 }
 
-/** Returns the JSON form of a backup. Its internal field names are those of the manifest format. */
+/**
+ * Converts a backup to its JSON form in the API. The input uses the different field names of the backup
+ * manifest.
+ */
 function toBackupJson(backup: (BackupProgress | BackupSummary) & { archived?: number }): object {
   const { begunAtMs, endedAtMs, markMs, archived, ...others } = backup;
   return {

@@ -1,7 +1,7 @@
 /**
- * Runs full backups in the controller, one at a time, and lists the backups in a target. The state machine in
- * `core/backup/backup-machine.ts` makes the decisions; this module feeds it ticks, worker reports and consistent
- * cuts.
+ * Runs full backups in the controller, one at a time, and lists the backups in a backup target (a directory,
+ * volume or bucket). The state machine in `core/backup/backup-machine.ts` makes the decisions; this module
+ * passes it timer ticks, worker reports and consistent cuts (one log position per partition).
  */
 import path from 'node:path';
 import type { BackupCommand, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
@@ -44,7 +44,7 @@ export interface BackupRequest {
   keepUntilMs: number;
 }
 
-/** A worker's listing of the backups in a target. A non-empty `reason` means that the listing failed. */
+/** The backups that a worker found in a backup target. A non-empty `reason` means that the listing failed. */
 export type BackupListing = BackupReportOf<'surveyed'>;
 
 interface PendingListing {
@@ -58,7 +58,10 @@ interface PendingListing {
 
 const tickMs = 250;
 const listTimeoutMs = 600_000;
-/** Interval at which the target is listed when there is no log archive, whose restore points check it. */
+/**
+ * Interval at which the backup target is listed to check that it is accessible, in milliseconds. Not needed
+ * with a log archive, whose regular writes reveal problems.
+ */
 const targetCheckIntervalMs = 600_000;
 /** Maximum number of finished backups kept for status reporting. */
 const maxRecent = 20;
@@ -66,13 +69,16 @@ const maxRecent = 20;
 /** Starts backups, tracks their progress, and has workers list and prune backup targets. */
 export class BackupRunner {
   private run: BackupMachine | null = null;
-  /** The serialized target of the backup in progress. */
+  /** The backup target of the running backup, serialized as a string. */
   private target = '';
   private listings: PendingListing[] = [];
   private tickedAt = -Infinity;
   /** Recently finished backups, latest first. */
   readonly recent: BackupProgress[] = [];
-  /** The configured target and the length of its recovery window; null if there is no target. */
+  /**
+   * The configured backup target and the length of its point-in-time recovery window; null if none is
+   * configured.
+   */
   private configured: { target: TargetSpec; keepMs: number } | null = null;
   /** The location of the backup in progress. */
   private location = '';
@@ -80,7 +86,9 @@ export class BackupRunner {
 
   constructor(private readonly options: BackupRunnerOptions) {}
 
-  /** Sets the target whose backups determine the reported health. */
+  /**
+   * Sets the configured backup target. Only backups in that target count toward the reported backup health.
+   */
   configure(configured: { target: TargetSpec; keepMs: number } | null): void {
     this.configured = configured;
     this.options.stats.useTarget(configured === null ? '' : locationOf(configured.target));
@@ -146,9 +154,10 @@ export class BackupRunner {
   }
 
   /**
-   * Lists the backups of this cluster incarnation, and calls `done` once with the result.
+   * Lists the backups made since this cluster was last created or restored, and calls `done` once with the
+   * result.
    *
-   * @param keep - The retention policy to apply first; null expires no backup.
+   * @param keep - The retention policy to apply first; null deletes no backups.
    */
   list(target: TargetSpec, keep: RetentionPolicy | null, done: (listing: BackupListing) => void): void {
     const { clock, view, send } = this.options;
@@ -235,7 +244,7 @@ export class BackupRunner {
   }
 }
 
-/** Returns a string that identifies where a target is, regardless of its encryption. */
+/** Returns a string that identifies the location of a backup target, ignoring its encryption settings. */
 function locationOf(target: TargetSpec): string {
   if ('folder' in target) return path.resolve(target.folder);
   return formatTarget('claim' in target ? { claim: target.claim } : target);

@@ -19,18 +19,18 @@ export interface BackupSchedule {
 }
 
 const pollMs = 5_000;
-/** Retry interval for listing the target, which may be temporarily unavailable. */
+/** Retry interval for listing the backup target, which may be temporarily unavailable. */
 const listRetryMs = 10_000;
 
 export class BackupScheduler {
-  /** The latest listing of the target; null until the first one completes. */
+  /** The latest list of backups in the backup target; null until the first listing completes. */
   stored: BackupListing | null = null;
   private dueAt: number | null;
   private runningId = '';
   private nextListAt = -Infinity;
   private isListing = false;
   private isCaughtUp = false;
-  /** Set after a successful backup, until a listing has applied the retention policy. */
+  /** Whether the retention policy still has to be applied after the last successful backup. */
   private isRetentionDue = false;
 
   constructor(

@@ -1,6 +1,7 @@
 /**
- * Ensures that the log archive has a base backup, without which it restores nothing, and reports the
- * resulting recovery window. Also takes backups while no restore point can be created.
+ * Ensures that a full backup exists as the base of the log archive, which cannot be restored without one, and
+ * reports the resulting point-in-time recovery window. Also takes full backups while the log archive cannot
+ * create restore points.
  */
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 import type { LogArchive } from '../../core/backup/log-archive.js';
@@ -19,26 +20,39 @@ export interface BaseBackupSchedulerOptions {
 
 const listIntervalMs = 3_600_000;
 const listRetryMs = 30_000;
-/** Bounds of the backoff between base backups, which keeps repeated gaps from causing continuous backups. */
+/**
+ * Minimum and maximum backoff between base backups. Each gap in the log archive requires a new base backup,
+ * so repeated gaps would otherwise cause continuous backups.
+ */
 const backoffMinMs = 30_000;
 const backoffMaxMs = 1_800_000;
 const deadlineMs = 6 * 3_600_000;
 /**
- * Delay before the first backup during an outage. The interval then doubles, which limits load and storage.
+ * Delay before the first fallback backup while the log archive cannot create restore points. The interval
+ * then doubles, which limits load and storage.
  */
 const outageBackupFirstMs = 300_000;
 const outageBackupMaxMs = 86_400_000;
 
-/** Periodically lists the target's backups and starts a base backup when the log archive needs one. */
+/**
+ * Periodically lists the stored backups, and starts a full backup when the log archive has no base to be
+ * replayed on.
+ */
 export class BaseBackupScheduler {
   private nextListAt = -Infinity;
-  /** The start of the log range for which the target was last listed. */
+  /**
+   * Start time of the archive's contiguous log range when the backups were last listed. A change triggers a
+   * new listing.
+   */
   private listedSinceMs = 0;
   private isListing = false;
   private isStopped = false;
   private backupAllowedAt = -Infinity;
   private backoffMs = backoffMinMs;
-  /** The ID of a base backup that must be superseded, although it exists. */
+  /**
+   * The ID of a base backup that still exists but must be replaced, for example because the encryption keys
+   * changed; null if there is none.
+   */
   private obsoleteId: string | null = null;
   private outage: { backupAt: number; intervalMs: number; hasBackup: boolean } | null = null;
 
@@ -69,7 +83,10 @@ export class BaseBackupScheduler {
     this.isStopped = true;
   }
 
-  /** Handles the loss of files in the target: nothing is considered restorable until it is listed again. */
+  /**
+   * Handles files that have disappeared from the backup target. Nothing is reported as restorable until the
+   * target has been listed again.
+   */
   handleFileLoss(): void {
     const { stats } = this.options;
     stats.fromMs = 0;
@@ -92,8 +109,9 @@ export class BaseBackupScheduler {
   }
 
   /**
-   * Takes backups while no consistent cut is possible, typically because a partition has no primary. They are
-   * reported as partial, and preserve the recent writes of the other partitions. Returns whether one started.
+   * Takes full backups while the log archive cannot create restore points, typically because a partition has
+   * no primary. These backups are reported as partial, but preserve the recent writes of the other
+   * partitions. Returns whether a backup was started.
    */
   private coverOutage(now: number): boolean {
     const { refusedSince } = this.archive;

@@ -7,10 +7,10 @@ export const finalRestorePointTimeoutMs = 8_000;
 const pollMs = 50;
 
 /**
- * Resolves when the restore point is written, cannot be written, or has timed out. The controller must keep
- * running until then.
+ * Writes a last restore point to the log archive before shutdown. Resolves when it is written, cannot be
+ * written, or has timed out. The controller must keep running until the promise resolves.
  *
- * @param report - Receives the outcome, unless the log is not archived.
+ * @param report - Receives the outcome. Not called if log archiving is disabled.
  */
 export async function writeFinalRestorePoint(
   log: Pick<LogArchiveRunner, 'finish' | 'isIdle'>,

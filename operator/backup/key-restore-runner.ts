@@ -23,7 +23,7 @@ export interface KeyRestoreRequest {
   /** Caller-chosen ID of the restore. */
   id: string;
   target: TargetSpec;
-  /** ID of the source cluster. */
+  /** ID of the cluster that the backup was taken from. */
   sourceCluster: string;
   /** Backup ID; '' selects the latest complete backup. */
   backup: string;
@@ -46,7 +46,8 @@ export interface KeyRestoreProgress {
   done: number;
   counts: KeyRestoreCounts;
   /**
-   * Sample of the keys that were restored or overwritten. `kept` samples those that differ and were skipped.
+   * Example keys that were restored or overwritten. The `kept` field has examples of keys that were skipped
+   * because they have a different value.
    */
   changed: string[];
   kept: string[];
@@ -61,7 +62,7 @@ export interface KeyRestoreRunnerOptions {
 interface ActiveRestore {
   request: KeyRestoreRequest;
   progress: KeyRestoreProgress;
-  /** Progress at the time the current worker started. */
+  /** The restore's progress at the time when it was assigned to the current worker. */
   before: KeyRestoreProgress;
   run: string;
   /** The assigned worker, or null if there is none. */
@@ -77,7 +78,8 @@ const retryMs = 5_000;
 /** Timeout for a worker's progress reports, which it sends every second. */
 const reportTimeoutMs = 15_000;
 /**
- * A restore fails after this long without progress. It leaves time to fix problems such as bad credentials.
+ * Time without progress after which a key restore fails, in milliseconds. It is long enough for an
+ * administrator to fix problems such as bad credentials.
  */
 const stallTimeoutMs = 600_000;
 
@@ -138,7 +140,10 @@ export class KeyRestoreRunner {
     current.worker = null;
   }
 
-  /** Assigns a worker or detects an unresponsive one. Call it on every controller tick. */
+  /**
+   * Assigns the current key restore to a worker, or detects that the assigned worker is unresponsive. Call it
+   * on every controller tick.
+   */
   tick(): void {
     const { current } = this;
     if (current === null) return;

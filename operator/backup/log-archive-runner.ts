@@ -1,8 +1,8 @@
 /**
- * Runs the log archive in the controller while one is configured, and restarts it for each cluster
- * incarnation and timeline. The state machine in `core/backup/log-archive.ts` makes the decisions; this
- * module feeds it ticks, worker reports and consistent cuts. `BaseBackupScheduler` starts a full backup when the
- * archive has no base.
+ * Runs continuous archiving of the replication log in the controller, if it is configured. Archiving restarts
+ * when the cluster is recreated, or starts a new timeline after confirmed data loss. The state machine in
+ * `core/backup/log-archive.ts` makes the decisions; this module passes it timer ticks, worker reports and
+ * consistent cuts. `BaseBackupScheduler` starts a full backup when the archive has no base.
  */
 import { LogArchive } from '../../core/backup/log-archive.js';
 import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-archive-message.js';
@@ -43,14 +43,17 @@ export interface LogArchiveRunnerOptions {
 }
 
 interface RunningArchive {
-  /** Identifies the target, cluster incarnation, timeline and interval. A change restarts the archive. */
+  /**
+   * A string that combines the backup target, cluster incarnation, timeline and restore point interval.
+   * Archiving restarts when it changes.
+   */
   key: string;
   archive: LogArchive;
   bases: BaseBackupScheduler;
   losses: number;
   /** Number of workers that were shutting down at the last tick. */
   leaving: number;
-  /** The final restore point has been requested. */
+  /** Whether the final restore point before shutdown has been requested. */
   isFinal: boolean;
 }
 

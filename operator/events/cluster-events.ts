@@ -1,4 +1,7 @@
-/** Converts controller log events into user-facing cluster events, including the recovery event. */
+/**
+ * Converts controller log events into user-facing cluster events, and emits an event when the cluster has
+ * recovered from a disruption.
+ */
 import type { PartitionCounts } from '../../core/control/status/cluster-status.js';
 import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
@@ -6,9 +9,12 @@ import { EventBatcher, type ClusterEventSink } from './event-batcher.js';
 import { RecoveryDetector } from './recovery-detector.js';
 
 export interface ClusterEventInput {
-  /** Returns the partition counts, or null if there is no ring or this process has not loaded it. */
+  /**
+   * Returns the number of partitions in each health state, or null if this process has not loaded a ring
+   * configuration.
+   */
   counts: () => PartitionCounts | null;
-  /** Whether the worker's absence should be reported. False for a worker that has never been up. */
+  /** Returns whether to emit an event when this worker is down. False for a worker that has never been up. */
   shouldReportLoss: (worker: string) => boolean;
 }
 

@@ -5,7 +5,7 @@
 import type { EventSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
 import type { EventType } from './event-batcher.js';
 
-/** An event that has not been assigned an ID in this log. */
+/** A cluster event without its ID, as it is persisted or received from a previous controller. */
 export type StoredEvent = Omit<EventSnapshot, 'id'>;
 
 const maxEvents = 200;
@@ -26,7 +26,10 @@ export class EventLog {
     this.append([{ at: this.wall(), severity, reason, text: text.slice(0, maxTextLength) }]);
   }
 
-  /** Merges events from another source, in any order. All events get new IDs, so viewers fetch them again. */
+  /**
+   * Adds events from another source, which may be in any order. All events in the log get new IDs, so that
+   * open status pages fetch them again.
+   */
   merge(earlier: readonly StoredEvent[]): void {
     if (earlier.length === 0) return;
     const all = [...earlier, ...this.events].sort((a, b) => a.at - b.at);

@@ -24,7 +24,7 @@ export class RecoveryDetector {
 
   constructor(
     private readonly timers: Timers,
-    /** Returns the partition counts, or null if this process does not know them. */
+    /** Returns the number of partitions in each health state, or null if this process does not know it. */
     private readonly counts: () => PartitionCounts | null,
     private readonly emit: ClusterEventSink,
   ) {}

@@ -62,8 +62,8 @@ export class ClusterActions {
   }
 
   /**
-   * Creates or updates the StatefulSet, provided that it still matches the observation on which the plan is
-   * based. Scales down only if the removed workers have no replicas.
+   * Creates or updates the workers' StatefulSet, unless it has changed since the plan was computed. Scales
+   * down only if the workers to be removed store no partition replicas.
    */
   async applyStatefulSet(
     desired: DesiredObject,
@@ -137,8 +137,9 @@ export class ClusterActions {
   }
 
   /**
-   * Returns null if the volume was lost with the node; otherwise the outcome to report instead of replacing
-   * it. A volume that other nodes can attach is kept: its pod is only waiting for a node with free capacity.
+   * Checks with the API server that a volume was really lost together with its node. Returns null if so, and
+   * otherwise the outcome to report instead of replacing the volume. A volume that other nodes can attach is
+   * not lost: its pod is only waiting for a node with free capacity.
    */
   private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
     const path = this.path('persistentvolumeclaims', claim);
@@ -153,7 +154,8 @@ export class ClusterActions {
   }
 
   /**
-   * Marks a pod as not ready, unless it changed since it was observed: the kubelet's status takes precedence.
+   * Marks a pod as not ready. Does nothing if the pod has changed since it was observed, so that a newer
+   * status from the kubelet is not overwritten.
    */
   async markNotReady({ pod, resourceVersion, conditions }: NotReadyMark): Promise<ActionOutcome> {
     const path = `${this.path('pods', pod)}/status`;
@@ -185,7 +187,10 @@ export class ClusterActions {
     return this.write(patchRequest(path, { metadata: { resourceVersion, annotations } }));
   }
 
-  /** Rereads the KvorumCluster. Returns why the observation is no longer valid, or '' if it still is. */
+  /**
+   * Rereads the KvorumCluster from the API server. Returns why a plan based on the cached object is no longer
+   * valid, or '' if it still is.
+   */
   private async recheckCluster({ cluster }: ObservedState): Promise<string> {
     const { namespace, cluster: name } = this.options;
     const response = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
@@ -195,7 +200,10 @@ export class ClusterActions {
     return now.generation === cluster.generation ? '' : 'the KvorumCluster was changed';
   }
 
-  /** Returns a reason to abort if the restart annotation changed since the observation; otherwise ''. */
+  /**
+   * Checks that the StatefulSet annotation that names the pod to restart is unchanged. Returns '' if so, and
+   * otherwise the reason to abort.
+   */
   private async recheckRestartTarget({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};
     const response = await this.send({ method: 'GET', path: this.path('statefulsets', name) });

@@ -28,7 +28,10 @@ export interface ClusterKeySecretOptions {
 const rereadMs = 10_000;
 
 export class ClusterKeySecret {
-  /** Empty until the Secret has been read. Updated in place when the Secret changes. */
+  /**
+   * The cluster keys. The set is empty until the Secret has been read, and is updated in place when the
+   * Secret changes.
+   */
   readonly keys = new ClusterKeys();
   private text = '';
   private readAt = -Infinity;
@@ -43,8 +46,8 @@ export class ClusterKeySecret {
   }
 
   /**
-   * Loads the keys, creating the Secret if it is missing. Returns false if a transient failure left the state
-   * unknown; otherwise keys are loaded or `problem` describes why not.
+   * Loads the cluster keys from their Secret, and creates the Secret if it is missing. Returns false after a
+   * transient failure. After a result of true, either the keys are loaded or `problem` explains why not.
    */
   async read(cluster: KvorumCluster): Promise<boolean> {
     const { transport, timers } = this.options;

@@ -1,9 +1,10 @@
 /**
- * Provides the KvorumCluster to the rest of the active operator, with a spec that an outdated CRD has not
- * pruned, and writes its status. See `objects/spec-record.ts` for the method.
+ * Provides the KvorumCluster to the rest of the active operator, and writes its status. If an outdated CRD
+ * makes the API server drop (prune) spec fields, they are filled in from the spec record, a saved copy of the
+ * last complete spec. See `objects/spec-record.ts`.
  *
- * The record has its own ConfigMap. The ring's is unsuitable: it does not exist before the workers do, and a
- * second writer would cause conflicts during failover.
+ * The spec record has its own ConfigMap. The ring's ConfigMap is unsuitable: it does not exist before the
+ * workers do, and a second writer would cause conflicts during failover.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, uidOf, type ApiObject, type ConfigMap } from './api/api-objects.js';
@@ -35,18 +36,29 @@ export interface ClusterSourceOptions extends ApiContext {
   /** The schema revision of the KvorumCluster CRD that this operator was built for. */
   revision: number;
   watch: ListWatch<ApiObject>;
-  /** Called after each successful read. */
+  /** Called after each successful read of the KvorumCluster. */
   refreshed: () => void;
 }
 
 export interface EffectiveCluster {
-  /** The cached object, with the effective spec and its generation. */
+  /**
+   * The cached KvorumCluster. Its spec includes any fields that were filled in from the saved copy of the
+   * spec.
+   */
   object: ApiObject;
-  /** The CRD is outdated or the record is unreadable. Do not reconcile the spec or write the status. */
+  /**
+   * Whether the spec must not be reconciled and the status must not be written, because the CRD is outdated
+   * or the saved copy of the spec is unreadable.
+   */
   isSuspended: boolean;
-  /** False if the spec may lack fields and there is no record to supply them. */
+  /**
+   * False if an outdated CRD may have removed spec fields and there is no saved copy of the spec to supply
+   * them.
+   */
   isComplete: boolean;
-  /** Paths of the spec fields that are taken from the record. */
+  /**
+   * Paths of the spec fields that an outdated CRD removed and that are taken from the saved copy of the spec.
+   */
   retainedFields: string[];
 }
 
@@ -56,15 +68,24 @@ interface Stored {
 }
 
 const recordKey = 'record.json';
-/** The watch does not report a change of the CRD, so the object is also read at this interval. */
+/**
+ * Interval at which the KvorumCluster is reread, in milliseconds. A CRD change can alter its fields without
+ * causing a watch event.
+ */
 const rereadMs = 5_000;
 
 export class ClusterSource {
-  /** Why the record cannot be stored; '' if it can. The operator then uses its copy in memory. */
+  /**
+   * Why the copy of the spec cannot be saved to its ConfigMap; '' if it can. The operator then keeps the copy
+   * in memory only.
+   */
   recordProblem = '';
-  /** The API server's reason for rejecting the marker; '' if it was accepted. */
+  /**
+   * Why the API server rejected the status field that is used to detect pruned spec fields; '' if it was
+   * accepted.
+   */
   markerProblem = '';
-  /** Why the record cannot be read; '' if it can. */
+  /** Why the saved copy of the spec cannot be read from its ConfigMap; '' if it can. */
   readProblem = '';
   private record = emptySpecRecord;
   private latest: ApiObject | null = null;
@@ -72,7 +93,10 @@ export class ClusterSource {
 
   constructor(private readonly options: ClusterSourceOptions) {}
 
-  /** Discards the last read. Call it on becoming active, since another operator may have advanced. */
+  /**
+   * Discards the cached KvorumCluster. Call it when this operator becomes active, because another operator
+   * may have made changes in the meantime.
+   */
   reset(): void {
     this.latest = null;
   }
@@ -98,7 +122,10 @@ export class ClusterSource {
     };
   }
 
-  /** Reads the object and updates the record if necessary. After a failure the last read stays in effect. */
+  /**
+   * Rereads the KvorumCluster, and updates the saved copy of its spec if necessary. After a failure, the
+   * result of the previous read stays in effect.
+   */
   async refresh(): Promise<void> {
     const { transport, timers, namespace, cluster, revision, watch } = this.options;
     const cached = watch.get(cluster);
@@ -124,8 +151,9 @@ export class ClusterSource {
   }
 
   /**
-   * Patches the status, provided that the stored object is still `object` and the installed CRD is current.
-   * Otherwise the write could prune the spec, or restore the marker of a spec that is already pruned.
+   * Patches the KvorumCluster's status, but only if the object is unchanged since it was read and the
+   * installed CRD is current. A write under an outdated CRD would permanently remove spec fields, and a write
+   * to a changed object could mark an already pruned spec as complete.
    */
   writeStatus({ metadata }: ApiObject, status: object): Promise<ApiResponse> {
     const { cluster, revision } = this.options;
@@ -137,7 +165,10 @@ export class ClusterSource {
     return patchStatus(this.options, 'kvorumclusters', cluster, body, { fieldValidation: 'Strict' });
   }
 
-  /** Lets failover continue. Starts no record in memory, because the stored one may retain pruned fields. */
+  /**
+   * Uses the KvorumCluster as it is when the saved copy of its spec cannot be read, so that failover keeps
+   * working. No new copy is started, because the unreadable one may contain pruned fields.
+   */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);
     this.record = isKnown ? updateSpecRecord(this.record, object, this.options.revision) : emptySpecRecord;
@@ -153,7 +184,10 @@ export class ClusterSource {
     );
   }
 
-  /** Records `object` and adds the marker if the CRD accepts it. Returns null after a transient failure. */
+  /**
+   * Saves the spec of `object`, and writes the status marker that detects later pruning if the CRD accepts
+   * it. Returns null after a transient failure.
+   */
   private async ensureMarker(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
     // Pruned fields must be stored first: once the marker is back, their absence looks intentional.
     if (!(await this.adopt(object, stored))) return null;
@@ -170,7 +204,10 @@ export class ClusterSource {
     return (await this.adopt(marked, stored)) ? marked : null;
   }
 
-  /** Makes `object` the latest read and updates `stored`. Returns false after a transient failure. */
+  /**
+   * Makes `object` the current KvorumCluster and updates the saved copy of its spec. Returns false after a
+   * transient failure.
+   */
   private async adopt(object: ApiObject, stored: Stored): Promise<boolean> {
     const previous = this.recordProblem === '' ? (stored.record ?? this.record) : this.record;
     const record = updateSpecRecord(previous, object, this.options.revision);
@@ -194,7 +231,7 @@ export class ClusterSource {
     return objectNames(this.options.cluster).specRecord;
   }
 
-  /** Returns null after a transient failure. */
+  /** Reads the saved copy of the spec from its ConfigMap. Returns null after a transient failure. */
   private async load(): Promise<Stored | { problem: string } | null> {
     const { transport, namespace } = this.options;
     const path = objectPath('configmaps', namespace, this.name);

@@ -30,9 +30,9 @@ export class ClusterWatches {
   readonly statefulSets: ListWatch<StatefulSet>;
   readonly pods: ListWatch<Pod>;
   readonly claims: ListWatch<VolumeClaim>;
-  /** StatefulSets whose pods serve backup volumes. Not included in `synced`. */
+  /** Watch cache of the StatefulSets that serve backup volumes. `synced` does not wait for this cache. */
   readonly pvcServers: ListWatch<StatefulSet>;
-  /** KvorumAccess objects. Not included in `synced`. */
+  /** Watch cache of the KvorumAccess objects. `synced` does not wait for this cache. */
   readonly accesses: ListWatch<ApiObject>;
   /** The zone of each node, by node name; null until the nodes have been listed successfully. */
   zones: ReadonlyMap<string, string> | null = null;

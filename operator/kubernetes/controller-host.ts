@@ -53,7 +53,7 @@ export interface ControllerHostOptions {
     inbox: () => ControllerInbox,
     keys: ClusterKeys,
   ) => ClosableWorkerConnections;
-  /** Authenticates the links. */
+  /** The cluster keys, which authenticate the controller's connections to workers. */
   keys: ClusterKeys;
   onLogEvent: (onLogEvent: ControllerLogEvent) => void;
   stats: OperatorStats;
@@ -102,7 +102,10 @@ export class ControllerHost {
     running.controller.workersExpected(expected);
   }
 
-  /** Distributes the access policy to the workers. It is retained for later controllers. */
+  /**
+   * Distributes the access policy to the workers. The policy is also kept for any controller that this
+   * operator starts later.
+   */
   publishAccess(document: SerializedPolicy): void {
     if (this.access?.version === document.version && this.access.hash === document.hash) return;
     this.access = document;
@@ -110,7 +113,8 @@ export class ControllerHost {
   }
 
   /**
-   * Returns the policy of each expected worker, except those declared dead, which are not serving clients.
+   * Returns the access policy version that each worker reports. Workers that were declared dead are omitted,
+   * because they serve no clients.
    */
   reportedPolicies(): ReportedPolicyVersion[] {
     const workers = this.running?.controller.controllerView().workers.all() ?? [];
@@ -183,7 +187,7 @@ export class ControllerHost {
     return this.running?.controller.ring() ?? null;
   }
 
-  /** Loads the persisted ring directly from the API server. */
+  /** Loads the persisted ring configuration directly from the API server. */
   loadRing(cluster: KvorumCluster, done: (result: RingLoadOutcome) => void): void {
     this.ringStore(cluster, limitsOfCluster(cluster.spec, this.options.limits)).load(done);
   }

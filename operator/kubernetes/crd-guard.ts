@@ -1,6 +1,6 @@
 /**
- * Watches one CRD and restores it if it is replaced by an older revision. Every operator does this, active or
- * not. The permissions to write, watch and read the CRD are each optional.
+ * Watches one CRD and reapplies it if it is replaced by an older revision. Both active and standby operators
+ * do this. The operator also works without the RBAC permission to write, watch or read the CRD.
  */
 import type { Timers } from '../ports.js';
 import { isTerminating, nameOf, type ApiObject } from './api/api-objects.js';
@@ -22,9 +22,9 @@ export interface CrdGuardOptions {
   definition: ApiObject;
   /** If false, an outdated CRD is reported but never written. */
   isManaged: boolean;
-  /** Called after each read of the CRD. It must not query the guard synchronously. */
+  /** Called after each read of the CRD. The callback must not call the `CrdGuard` synchronously. */
   checked: () => void;
-  /** Called once per downgrade, with a message for users. */
+  /** Called once each time the CRD is replaced by an older revision, with a message for users. */
   outdated: (message: string) => void;
   warn: LogFunction;
 }
@@ -32,11 +32,11 @@ export interface CrdGuardOptions {
 /** The command that messages suggest for upgrading the CRDs manually. */
 export const crdUpgradeCommand = 'kubectl apply --server-side --force-conflicts -f charts/kvorum/crds';
 
-/** Interval of checks in addition to the watch. */
+/** Interval at which the CRD is polled in addition to being watched, in milliseconds. */
 const pollMs = 60_000;
 /** Interval of checks while the CRD is outdated, or is readable but cannot be watched. */
 const retryMs = 2_000;
-/** Time for all API server instances to load a restored schema. */
+/** Time allowed for all API server instances to load a reapplied CRD, in milliseconds. */
 const propagationMs = 2_000;
 
 export class CrdGuard {
@@ -51,7 +51,7 @@ export class CrdGuard {
   private isOutdated = false;
   private isPruning = false;
   private usableAt = -Infinity;
-  /** When the last conclusive read of the CRD was sent. */
+  /** Time at which the last request that determined the state of the CRD was sent. */
   private checkedAt = -Infinity;
   private requestedFor = -Infinity;
   private lastWarning = '';
@@ -109,7 +109,10 @@ export class CrdGuard {
     this.cancelTimer = this.options.timers.after(this.isStale ? 0 : delayMs, () => void this.check());
   }
 
-  /** Returns the delay until the next check, in milliseconds. */
+  /**
+   * Checks the installed CRD and reapplies it if needed. Returns the delay until the next check, in
+   * milliseconds.
+   */
   private async reconcile(): Promise<number> {
     const { transport, timers, isManaged } = this.options;
     const sentAt = timers.now();

@@ -25,7 +25,10 @@ export type CrdSet = Readonly<Record<CustomResource, ApiObject>>;
 /** Annotation on a CRD that contains its schema revision. */
 export const revisionAnnotation = 'kvorum.dev/schema-revision';
 
-/** Helm 4 rejects a chart whose CRD differs from one that another field manager wrote. */
+/**
+ * The field manager name under which the operator applies CRDs. It is Helm's, because Helm 4 rejects a chart
+ * whose CRD differs from one that another field manager wrote.
+ */
 const definitionManager = 'helm';
 
 const bundledFile = fileURLToPath(
@@ -63,7 +66,10 @@ export function crdRevision(definition: ApiObject): number {
   return Math.min(...revisions.map((text) => (typeof text === 'string' ? Number.parseInt(text) || 0 : 0)));
 }
 
-/** Returns whether the API server removes a spec field of `required` while `installed` is in effect. */
+/**
+ * Returns whether the `installed` CRD lacks a spec field that the `required` CRD defines, so that the API
+ * server would remove that field from objects.
+ */
 export function prunesSpec(installed: ApiObject, required: ApiObject): boolean {
   const specOf = (definition: ApiObject) => asObject(schemaOf(definition).properties).spec;
   return lacksField(specOf(installed), specOf(required));

@@ -1,6 +1,6 @@
 /**
- * Determines the deployment ID of a cluster on Kubernetes. It is the UID of the namespace, which a cloned
- * volume does not carry over. It is read once, before any other reconciliation, because it is part of the
+ * Determines the deployment ID, which distinguishes a cluster from clones of its volumes. On Kubernetes it is
+ * the UID of the namespace. It is read once, before any other reconciliation, because it is part of the
  * workers' pod template and a different value would restart all of them.
  */
 import { describeApiFailure, isNotFound, type ApiTransport, type LogFunction } from './api/api-transport.js';
@@ -10,7 +10,9 @@ import { namespacePath } from './api/resource-paths.js';
 const forbidden = 403;
 
 export class DeploymentIdResolver {
-  /** The deployment ID; '' if cannot read the namespace, and null until it has been determined. */
+  /**
+   * The deployment ID; '' if the operator cannot read the namespace, and null until it has been determined.
+   */
   private deploymentId: string | null = null;
 
   constructor(

@@ -21,7 +21,7 @@ export interface EventRecorderOptions {
 }
 
 const maxQueued = 64;
-/** The Events API limits a note to 1,024 bytes. */
+/** Maximum length of an Event's message, in characters. The Kubernetes Events API allows 1,024 bytes. */
 const maxNoteLength = 900;
 const maxInstanceLength = 128;
 const maxListed = 500;

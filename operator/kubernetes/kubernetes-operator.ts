@@ -1,5 +1,5 @@
 /**
- * The Kubernetes operator for one cluster. Every replica maintains watch caches and takes reconciler in leader
+ * The Kubernetes operator for one cluster. Every replica maintains watch caches and takes part in leader
  * election. The elected replica also runs the controller and the reconcilers.
  */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
@@ -59,7 +59,7 @@ export interface KubernetesOperatorOptions extends ApiContext {
   port: number;
   stats?: OperatorStats;
   log: OperatorLog;
-  /** Receives every event, in addition to the API server. */
+  /** Receives a copy of every event that is sent to the Kubernetes API server. */
   emit: ClusterEventSink;
   /** Receives the events of previous operators when this one becomes active. */
   mergeEvents?: (events: readonly StoredEvent[]) => void;
@@ -71,7 +71,10 @@ export interface KubernetesOperatorOptions extends ApiContext {
   fetchPublic: (url: string) => Promise<unknown>;
 }
 
-/** Maximum wait for reconfigurations at shutdown. Most finish in a fraction of this time. */
+/**
+ * Maximum time that a shutdown waits for partition reconfigurations to finish, in milliseconds. Most need a
+ * fraction of it.
+ */
 const finishMs = 3_000;
 
 export class KubernetesOperator {
@@ -207,8 +210,8 @@ export class KubernetesOperator {
   }
 
   /**
-   * Whether the loss of a worker should be reported. It is not before a ring exists, or if a drained worker
-   * without replicas exits.
+   * Returns whether to emit an event when a worker goes down. No event is emitted before the cluster has a
+   * ring configuration, or for a worker that was drained and stores no replicas.
    */
   private shouldReportLoss(worker: string): boolean {
     const ring = this.host.ring();
@@ -262,7 +265,8 @@ export class KubernetesOperator {
   }
 
   /**
-   * Returns the backup target and the cluster ID under which backups are stored, or null without a target.
+   * Returns the backup target and the cluster ID under which backups are stored, or null if no backup target
+   * is configured.
    */
   private backupSource(): { target: TargetSpec; sourceCluster: string } | null {
     const cluster = this.cluster();

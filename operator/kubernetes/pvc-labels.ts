@@ -1,7 +1,7 @@
 /**
- * Adds the Velero exclusion label to PVCs that lack it. A new StatefulSet has the label in its claim template,
- * but templates are immutable, so one that release 0.2.0 created keeps producing PVCs without it. A failure
- * is logged once and does not block reconciliation.
+ * Adds the label that excludes a PVC from Velero backups to PVCs that lack it. A StatefulSet created by
+ * release 0.2.0 keeps producing such PVCs, because its volume claim template is immutable. A failure is
+ * logged once and does not block reconciliation.
  */
 import type { Timers } from '../ports.js';
 import type { ClusterActions } from './cluster-actions.js';

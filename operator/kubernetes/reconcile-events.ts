@@ -7,7 +7,10 @@ interface Recorder {
   emit: ClusterEventSink;
 }
 
-/** Reports that the StatefulSet was applied with `to` replicas. `before` is null if it was created. */
+/**
+ * Emits a Kubernetes Event for the creation or update of the workers' StatefulSet, which now has `to`
+ * replicas. `before` is null if it was created.
+ */
 export function reportStatefulSetApplied(
   events: Recorder,
   before: StatefulSet | null,

@@ -10,7 +10,8 @@ import { collectionPath, type Resource } from './api/resource-paths.js';
 
 export interface ReconcileLoopOptions extends ApiContext {
   /**
-   * Returns the `schemaVersion` of the resource's `CrdGuard`. Reconciliation pauses while it is null.
+   * Returns the generation of the resource's installed CRD, or null if listed objects may lack fields, which
+   * pauses reconciliation. See `CrdGuard.schemaVersion`.
    */
   schemaVersion?: (resource: Resource, listedAt: number) => number | null;
   warn: LogFunction;
@@ -87,7 +88,7 @@ export class ReconcileLoop<Kind extends Resource> {
   }
 }
 
-/** Returns the log fields for an unexpected exception that a reconciliation loop survives. */
+/** Returns the log fields for an unexpected exception that was caught in a reconciliation loop. */
 export function errorFields(error: unknown): Record<string, string> {
   return { error: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }

@@ -60,8 +60,8 @@ export class ServingCertificate {
   constructor(private readonly options: ServingCertificateOptions) {}
 
   /**
-   * Reconciles the certificate. Returns false if a transient failure left its state unknown; otherwise the
-   * certificate is usable or `problem` describes why not.
+   * Creates or renews the serving certificate as needed. Returns false after a transient failure. After a
+   * result of true, either the certificate is usable or `problem` explains why not.
    */
   async reconcile(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;

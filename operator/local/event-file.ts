@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { parseStoredEvents, type StoredEvent } from '../events/event-log.js';
 
-/** Delay before a write, which coalesces bursts of events. */
+/** Delay before the event file is written, in milliseconds, so that a burst of events causes one write. */
 const pauseMs = 500;
 
 export class EventFile {

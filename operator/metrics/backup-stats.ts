@@ -7,21 +7,26 @@ const overdueFactor = 1.1;
 const testGraceMs = 86_400_000;
 
 export class BackupStats {
-  /** Whether a backup target is configured. */
+  /** Whether a backup target (a directory, volume or bucket) is configured. */
   hasTarget = false;
-  /** Whether the target's backups have been listed. */
+  /** Whether the backups in the backup target have been listed. */
   isKnown = false;
-  /** Why the target's backups cannot be listed; '' if they can. */
+  /** Why the backups in the backup target cannot be listed; '' if they can. */
   listError = '';
   /** Number of finished backups since this process started, by result. */
   readonly ended = { success: 0, partial: 0, failed: 0 };
   /** Why the last backup to the configured target failed or is partial; '' if it succeeded. */
   failure = '';
-  /** Whether the target had a successful backup and now has none. */
+  /**
+   * Whether backups have disappeared: the backup target used to contain a successful backup and now has none.
+   */
   areLost = false;
   private target = '';
   private lastSuccessEndedAtMs = 0;
-  /** Recovery point of the latest successful backup; 0 if none is known. */
+  /**
+   * The point in time that the latest successful backup restores to, in Unix milliseconds; 0 if none is
+   * known.
+   */
   lastSuccessAtMs = 0;
   /** Size of the latest successful backup. */
   lastSuccessBytes = 0;
@@ -51,14 +56,15 @@ export class BackupStats {
   }
 
   /**
-   * Returns how long a successful test restore is overdue beyond a one-day grace period, or 0 if it is not.
+   * Returns the milliseconds by which the next successful test restore is overdue, after a grace period of
+   * one day. Returns 0 if it is not overdue.
    */
   testLateMs(wallMs: number): number {
     if (this.testEveryMs === 0) return 0;
     return Math.max(0, wallMs - this.testSinceMs - this.testEveryMs - testGraceMs);
   }
 
-  /** Discards the state of the previous target if `target` is a different one. */
+  /** Sets the current backup target. If it has changed, discards the statistics of the previous one. */
   useTarget(target: string): void {
     if (target === this.target) return;
     this.target = target;
@@ -89,9 +95,9 @@ export class BackupStats {
   }
 
   /**
-   * Records the backups found in the target, which replace the previous state.
+   * Replaces the known backups with those found by listing the backup target.
    *
-   * @param startedAtMs - When the listing started. It may lack a backup that completed later.
+   * @param startedAtMs - When the listing started. A backup that completed later may be missing from it.
    */
   recordListing(backups: readonly BackupSummary[], startedAtMs = Infinity): void {
     this.isKnown = true;

@@ -1,10 +1,16 @@
 /** The state of the log archive and the age of the latest restore point, for metrics and the status. */
 
-/** How far the latest restore point may exceed the objective before the status and the alert report it. */
+/**
+ * Time by which the age of the latest restore point may exceed the recovery point objective (RPO) before the
+ * status and the alert report it, in milliseconds.
+ */
 export const rpoGraceMs = 15_000;
 
 export class LogArchiveStats {
-  /** Time of the latest archived consistent cut; 0 if none is known. Restoring it requires a base backup. */
+  /**
+   * Time of the latest restore point written to the log archive; 0 if none is known. It can be restored only
+   * if a base backup exists.
+   */
   latestCutMs = 0;
   /** Start of the current recovery window; 0 if the log has no known base backup. */
   fromMs = 0;
@@ -14,13 +20,15 @@ export class LogArchiveStats {
   objectiveMs = 0;
   /** Why the last attempt to archive the log failed; '' if it succeeded. */
   problem = '';
-  /** Bytes written to the target since this process started. */
+  /** Bytes that the log archive has written to the backup target since this process started. */
   bytes = 0;
   /** Number of gaps in the archive since this process started. */
   gaps = 0;
   private activeSinceMs = 0;
 
-  /** Records that this controller archives the log. */
+  /**
+   * Records that this controller is archiving the replication log, with the given recovery point objective.
+   */
   recordActive(wallMs: number, objectiveMs: number): void {
     if (this.activeSinceMs === 0) this.activeSinceMs = wallMs;
     this.objectiveMs = objectiveMs;
@@ -43,9 +51,9 @@ export class LogArchiveStats {
   }
 
   /**
-   * Returns the age of the latest restore point, or 0 if the log is not archived. Without a known restore
-   * point, returns a lower bound: the time since the latest consistent cut or the start of archiving, if
-   * longer.
+   * Returns the age of the latest restorable point in milliseconds, or 0 if log archiving is disabled. If no
+   * such point is known, returns a lower bound, based on the latest archived point and on when archiving
+   * started.
    */
   lagMs(wallMs: number): number {
     if (this.activeSinceMs === 0) return 0;

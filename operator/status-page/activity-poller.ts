@@ -17,7 +17,10 @@ import type { Clock } from '../ports.js';
 import { fetchFromProcess } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
-/** Fetches a worker's activity since the time slot `since`. Rejects if there is no readable response. */
+/**
+ * Fetches a worker's disk usage and its write statistics for each time interval from number `since` onward.
+ * Rejects if there is no readable response.
+ */
 export type ActivityFetcher = (url: string, since: number) => Promise<unknown>;
 
 /** Returns a fetcher that reads the workers' `/v1/activity` endpoint. */
@@ -48,7 +51,10 @@ const staleMs = 10_000;
 const maxBoots = 4_096;
 
 export class ActivityPoller {
-  /** Counts by worker and boot. They restart from zero with each boot. */
+  /**
+   * Write statistics for each start (boot) of each worker. A worker's counts restart from zero when it
+   * restarts.
+   */
   private readonly boots = new Map<string, BootActivity>();
   private readonly samples = new Map<WorkerId, WorkerSample>();
   private isPolling = false;
@@ -76,7 +82,7 @@ export class ActivityPoller {
     }
   }
 
-  /** Returns the latency slots merged across all workers, oldest first. */
+  /** Returns the write latencies per time interval, merged across all workers, oldest first. */
   slots(): LatencySlot[] {
     const bySlot = new Map<number, SlotCounts[]>();
     for (const { slots } of this.boots.values()) {
@@ -97,7 +103,10 @@ export class ActivityPoller {
     return this.fresh(worker)?.disk ?? null;
   }
 
-  /** Returns the worker's write rate over the last two time slots, or null without a recent report. */
+  /**
+   * Returns the worker's write rate over the last two sampling intervals, or null if it has not reported
+   * recently.
+   */
   writesPerSecond(worker: WorkerId): number | null {
     if (this.fresh(worker) === null) return null;
     const wall = this.clock.wall();

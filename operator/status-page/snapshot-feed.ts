@@ -38,7 +38,10 @@ export interface SnapshotSource {
 }
 
 export interface FeedOptions {
-  /** Unique per process, because a viewer cannot resume one process's stream from another process. */
+  /**
+   * An ID that is unique to this process. It prevents a browser from resuming an event stream that another
+   * process started.
+   */
   streamId: string;
   source: SnapshotSource;
   activities: ActivityPoller;
@@ -53,7 +56,7 @@ interface Change {
 const snapshotMs = 250;
 /** Maximum fraction of the process's time that is spent on building snapshots. */
 const maxCpuShare = 1 / 20;
-/** Delay before the next snapshot after an event. */
+/** Delay between a cluster event and the status snapshot that it triggers, in milliseconds. */
 const promptMs = 40;
 const agesMs = 1_000;
 /** Maximum interval between messages, so that a viewer can distinguish an idle stream from a broken one. */
@@ -99,7 +102,10 @@ export class SnapshotFeed {
     return this.cancelTick !== null;
   }
 
-  /** Schedules the next snapshot early, unless the feed is asleep or snapshots are slow to build. */
+  /**
+   * Schedules the next status snapshot early, unless the status page has no viewers or snapshots are slow to
+   * build.
+   */
   sendSoon(): void {
     const { timers } = this.options;
     if (this.cancelTick === null || this.nextAt - timers.now() <= promptMs) return;
@@ -211,7 +217,10 @@ export class SnapshotFeed {
     };
   }
 
-  /** Returns the heartbeat ages. They change constantly, so they are refreshed only every `agesMs`. */
+  /**
+   * Returns the time since each worker's last heartbeat. These values change constantly, so they are
+   * refreshed only every `agesMs`.
+   */
   private agesOf({ ages }: ControlSnapshot, now: number): ClusterSnapshot['ages'] {
     const before = this.snapshot?.ages ?? [];
     if (now - this.agesAt < agesMs && before.length === ages.length) return before;

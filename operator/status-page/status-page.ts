@@ -8,7 +8,7 @@ import { SseClients } from './sse-clients.js';
 import { ActivityPoller, type ActivityFetcher } from './activity-poller.js';
 
 export interface StatusPageOptions {
-  /** Unique per process. */
+  /** An ID that is unique to this process, and identifies its event stream to browsers that reconnect. */
   streamId: string;
   source: Omit<SnapshotSource, 'events'>;
   fetchActivity: ActivityFetcher;
@@ -53,8 +53,8 @@ export class StatusPage {
   }
 
   /**
-   * Polls the workers' activity once a minute even without viewers. A worker loses its recent activity when
-   * it exits, which is when that data is needed most.
+   * Starts polling the workers' write statistics once a minute, even while no browser shows the status page.
+   * A worker loses these statistics when it exits, which is when they are needed most.
    */
   startPolling(): this {
     const { timers, source } = this.options;

@@ -11,7 +11,10 @@ import { namespacePlaceholder, validateKeyPattern } from './key-pattern.js';
 /** The default token audience. */
 export const defaultAudience = 'kvorum';
 
-/** A list in which `null` counts as empty, which is what remains of a YAML sequence without its last line. */
+/**
+ * Returns the schema of a list that treats `null` as empty. YAML yields `null` when a user deletes the last
+ * item of a sequence.
+ */
 const list = <Item extends z.ZodType>(item: Item, maxItems: number) =>
   z.preprocess((value) => (value === null ? [] : value), z.array(item).meta({ maxItems }));
 

@@ -9,9 +9,12 @@ import { pino } from 'pino';
 import type { AuditLevel } from './auth-mode.js';
 
 export interface AuditRecord {
-  /** `would-deny`: the request was allowed, but would be rejected if the policy were enforced. */
+  /**
+   * The authorization decision. `would-deny` means that the request was allowed, but would be rejected if the
+   * policy were enforced.
+   */
   audit: 'denied' | 'would-deny' | 'allowed';
-  /** The caller's subject. It never contains a token. */
+  /** The name of the authenticated caller. It never contains a token. */
   subject: string;
   verb: string;
   /** The HTTP status; absent for the rows of an import. */
@@ -26,9 +29,12 @@ export interface AuditRecord {
   to?: string;
 }
 
-/** Backlog above which records other than those of writes are dropped. */
+/**
+ * Size of the unwritten backlog, in bytes, above which audit records are dropped. Records of write requests
+ * are never dropped.
+ */
 const dropAboveBytes = 1024 * 1024;
-/** Backlog above which new writes are rejected. */
+/** Size of the unwritten audit backlog, in bytes, above which new write requests are rejected. */
 const maxBacklogBytes = 16 * 1024 * 1024;
 /**
  * Maximum size of one write. On Linux, pipe writes up to this size (PIPE_BUF) are not interleaved with
@@ -60,7 +66,10 @@ export class AuditLog {
     return this.output.backlogBytes > maxBacklogBytes;
   }
 
-  /** Appends a record. The first record after a gap has the number of dropped records in `droppedLines`. */
+  /**
+   * Appends a record to the audit log. If earlier records were dropped, the next written record reports their
+   * number in `droppedLines`.
+   */
   append(line: AuditRecord): void {
     const isWrite = line.audit === 'allowed' && (line.verb === 'write' || line.verb === 'delete');
     if (!isWrite && this.output.backlogBytes > dropAboveBytes) {

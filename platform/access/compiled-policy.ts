@@ -26,8 +26,8 @@ export interface CompiledPolicy {
 }
 
 /**
- * The serialized names that differ from the names in code. Workers store the policy, and those of release
- * 0.2.0 know only these names.
+ * Maps authentication modes and audit levels to their names in the serialized policy, where those differ.
+ * Workers store the policy, and workers of release 0.2.0 understand only these names.
  */
 const storedNames: Partial<Record<AuthMode | AuditLevel, string>> = {
   disabled: 'open',
@@ -112,7 +112,7 @@ export function parsePolicy(text: string): ParsedPolicy {
   return { rules: { mode, audit, grants, issuers, tls, rejected }, skipped };
 }
 
-/** Returns the well-formed issuers of a list. Tokens of the others are rejected. */
+/** Parses a list of token issuers, skipping malformed entries. Tokens from a skipped issuer are rejected. */
 export function parseIssuers(value: unknown): TokenIssuer[] {
   return toArray(value)
     .filter(isFields)

@@ -39,7 +39,10 @@ export interface VerifiedClaims {
   key: string;
 }
 
-/** Only asymmetric algorithms are accepted, so that a verifier cannot forge tokens. */
+/**
+ * The accepted signature algorithms. All are asymmetric, so that a process that verifies tokens cannot forge
+ * them.
+ */
 const algorithms = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
@@ -87,7 +90,8 @@ export class JwtVerifier {
   }
 
   /**
-   * Rejects a token whose header or claims rule it out. This is cheap, and does not check the signature.
+   * Checks a token's header and claims without verifying its signature, so that invalid tokens can be
+   * rejected cheaply.
    *
    * @throws {@link TokenRejectedError}
    */
@@ -147,7 +151,10 @@ export class JwtVerifier {
   }
 }
 
-/** Decodes a token and checks the types of its registered claims, which jose's decoder only declares. */
+/**
+ * Decodes a token and validates the types of its registered claims, which the `jose` library does not check
+ * when decoding.
+ */
 function parseToken(token: string) {
   const { header, payload } = decode(token);
   for (const [name, isValid, expected] of claimTypes)

@@ -7,8 +7,9 @@ import { rangeOfPrefix, type KeyRange } from '../../core/protocol/model/key-rang
 /** Placeholder in a pattern for the namespace of the calling ServiceAccount. */
 export const namespacePlaceholder = '{namespace}';
 /**
- * Matches a placeholder whose end cannot be recognized in a key, because the text after it could continue a
- * namespace name. With `{namespace}-*`, for example, `shop` would match the keys of `shop-prod`.
+ * Matches a `{namespace}` placeholder that is followed by text that could be part of a namespace name. Such
+ * patterns are unsafe: `{namespace}-*`, for example, would give the namespace `shop` access to the keys of
+ * `shop-prod`.
  */
 const ambiguousPlaceholder = /\{namespace\}(?:[-a-z\d*]|\{namespace\})/;
 

@@ -28,7 +28,10 @@ export interface PolicyFileState {
 }
 
 interface Load extends PolicyFileState {
-  /** The read failed for a reason that can disappear without a change to the file. */
+  /**
+   * Whether reading the file failed for a transient reason, so that it should be read again even if it is
+   * unchanged.
+   */
   shouldRetry: boolean;
 }
 
@@ -58,7 +61,10 @@ function load(file: string, previous: readonly AccessGrant[]): Load {
   return { grants: [...parsed.grants, ...retained(previous, parsed)], problem, shouldRetry: false };
 }
 
-/** Returns the previous grants that a rejected document may have been meant to replace. */
+/**
+ * Returns the previous grants that stay in effect because the policy documents that might replace them are
+ * invalid.
+ */
 function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedDocuments): AccessGrant[] {
   const valid = new Set(grants.map(({ name }) => name));
   const invalid = new Set(rejected.map(({ name }) => name));

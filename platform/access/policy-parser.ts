@@ -38,11 +38,17 @@ const accessDocument = z.strictObject({
 
 export interface ParsedDocuments {
   grants: AccessGrant[];
-  /** `name` is the name of the document; null if it cannot be determined, and '' if there is no document. */
+  /**
+   * The invalid documents. `name` is null if the document's name cannot be determined, and '' if the error
+   * concerns no particular document.
+   */
   rejected: { name: string | null; reason: string }[];
 }
 
-/** Parses the documents of an access file independently of each other. Only token subjects are allowed. */
+/**
+ * Parses each YAML document of an access policy file separately, so that an invalid one does not affect the
+ * others. Only static tokens are allowed as subjects.
+ */
 export function parseDocuments(text: string): ParsedDocuments {
   if (text.length > maxDocumentBytes)
     return { grants: [], rejected: [{ name: null, reason: 'the file is larger than 1 MiB' }] };

@@ -3,7 +3,10 @@ import { isFields } from './field-validation.js';
 import type { PublicKey } from './jwt-verifier.js';
 
 const maxKeys = 64;
-/** The members that are kept. Private key material is never passed on. */
+/**
+ * The fields of a JSON Web Key that are copied. All others are dropped, so that private key material is never
+ * passed on.
+ */
 const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
 
 /**

@@ -1,7 +1,7 @@
 /** Per-subject rate limits, which apply to the total across all workers. */
 
 export interface RateLimits {
-  /** For both limits, Infinity means unlimited. */
+  /** Maximum number of requests per second. Infinity means unlimited, here and for the byte limit. */
   requestsPerSecond: number;
   bytesPerSecond: number;
 }

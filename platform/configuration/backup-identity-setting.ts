@@ -28,7 +28,10 @@ export function checkNoInlinePrivateKey(commandArguments: readonly string[] = pr
   return `a private key on the command line is visible to all users of this host: specify a key file, or set ${decryptionKeyVariable}`;
 }
 
-/** Exports the key or its absolute path in the environment, so that child processes inherit it. */
+/**
+ * Stores the backup decryption key, or the absolute path of its file, in an environment variable, so that
+ * child processes inherit it.
+ */
 export function exportDecryptionKey(value: string): void {
   if (value !== '') process.env[decryptionKeyVariable] = isKey(value) ? value : path.resolve(value);
 }

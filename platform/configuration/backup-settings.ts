@@ -48,7 +48,8 @@ export const backupSettings = {
 };
 
 /**
- * A syntax check only. The age library validates keys fully, but is large and is loaded only for encryption.
+ * Matches the syntax of an age public key. The age library would validate it fully, but is large and is
+ * loaded only for encryption.
  */
 const recipient = /^age1[02-9ac-hj-np-z]{58,}$/;
 

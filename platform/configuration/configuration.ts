@@ -65,11 +65,12 @@ export function readConfiguration<S extends Settings>(
 }
 
 /**
- * Adds the settings of one source. A setting may appear under several of its names if the values are equal,
- * because the operator passes both the current and the deprecated variable to pods.
+ * Adds the settings from one source, such as the environment or the configuration file. A setting may appear
+ * under several of its names if the values are equal, because the operator passes both the current and the
+ * deprecated variable to pods.
  *
- * @param lookUp - Returns the value that the source has for a file key.
- * @param originOf - Returns the spelling of a file key in the source.
+ * @param lookUp - Returns the source's value for a setting, given its name in a configuration file.
+ * @param originOf - Returns how the source spells that name, for messages.
  */
 function merge(
   sources: Sources,

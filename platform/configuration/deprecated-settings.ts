@@ -5,7 +5,10 @@
 import { environmentNames, configFileKeys } from './setting-name.js';
 
 interface DeprecatedSetting {
-  /** The key in release 0.2.0, from which the old flag, variable and file key are derived. */
+  /**
+   * The setting's name in release 0.2.0, from which its old flag, environment variable and configuration file
+   * key are derived.
+   */
   key: string;
   /** The values that were renamed, from the old to the current spelling. */
   values?: Readonly<Record<string, string>>;

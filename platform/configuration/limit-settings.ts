@@ -87,13 +87,17 @@ export const limitSettings = Object.fromEntries(
 ) as LimitSettings;
 
 /**
- * Minimum size of the peer queue and apply lag limits: twice the largest value that any configuration allows,
- * because such values may have been stored before the limits were lowered. Otherwise a peer connection would
- * close on every attempt to send one, and a replica that cannot accept it would never catch up.
+ * Lower bound for the peer send queue limit and the apply lag limit, in bytes: twice the largest value size
+ * that any configuration allows. Values of that size may have been stored before the limits were lowered.
+ * With smaller buffers, sending such a value would always close the connection, and a replica could never
+ * catch up.
  */
 const minBufferBytes = 2 * valueBytesUpperBound;
 
-/** Command-line options with which a cluster accepts every value that a backup can contain. */
+/**
+ * Command-line options that raise a cluster's size limits far enough to accept any value that a backup can
+ * contain.
+ */
 export const largestValueOptions: readonly string[] = [
   ...['--max-value-bytes', String(valueBytesUpperBound)],
   ...['--max-uncommitted-bytes', '--max-sync-bytes', '--max-peer-queue-bytes'].flatMap((option) => [

@@ -4,7 +4,10 @@ import { enumSetting, booleanSetting, ratioSetting, stringSetting } from './sett
 
 const group = 'Logs, metrics and traces:';
 
-/** Log settings. They are separate because the launcher manages its processes' logs itself. */
+/**
+ * Settings for process logs. They are separate from the metrics and tracing settings because the launcher
+ * handles the logs of its child processes itself.
+ */
 export const logSettings = {
   logLevel: enumSetting({
     description: 'minimum level of log messages',

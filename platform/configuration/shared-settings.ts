@@ -42,8 +42,8 @@ export function validateClusterKeySettings({ clusterKeyFile }: { clusterKeyFile:
 }
 
 /**
- * The setting for the deployment ID, which identifies a cluster's ring store and is supplied by the launcher
- * or operator. It isolates a clone from the original cluster, so it must never be derived from cloned data.
+ * The setting for the deployment ID, which the launcher or operator supplies. It keeps a cloned cluster from
+ * connecting to the original, so it must never be derived from data that a clone would copy.
  */
 export const deploymentIdSetting = stringSetting({
   description: 'ID of this deployment; connections from peers with another ID, such as a clone, are rejected',

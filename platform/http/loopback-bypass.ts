@@ -18,7 +18,7 @@ export interface LoopbackRequest {
 
 export class LoopbackBypass {
   constructor(
-    /** Whether the bypass is enabled. It can be changed at runtime. */
+    /** Whether requests on loopback connections may skip authentication. It can be changed at runtime. */
     public isEnabled: boolean,
   ) {}
 

@@ -78,8 +78,9 @@ export class OriginGuard {
   }
 
   /**
-   * Returns the CORS response headers for an origin, as alternating names and values, or none if it is not
-   * allowed. Cookies are not used, so `*` exposes all headers, including those added in later releases.
+   * Returns the CORS response headers for an origin, as alternating names and values, or none if the origin
+   * is not allowed. They expose all response headers with `*`, which browsers permit because no cookies are
+   * used.
    */
   corsHeaders(origin: string | null): readonly string[] {
     if (origin === null || !this.isAllowed(origin)) return [];

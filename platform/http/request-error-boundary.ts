@@ -9,7 +9,10 @@ import type { CounterMetric, Metrics } from '../metrics/metrics.js';
 import { processMetrics } from '../metrics/process-metrics.js';
 import { errorLogFields, exitWithError } from '../process-lifecycle.js';
 
-/** Minimum time between two logged stack traces. A client may be able to repeat the exception at will. */
+/**
+ * Minimum time between two logged stack traces, in milliseconds. It keeps a client that can trigger an
+ * exception from flooding the log.
+ */
 const logIntervalMs = 1_000;
 
 export class RequestErrorBoundary {
@@ -17,7 +20,10 @@ export class RequestErrorBoundary {
   private loggedAt = -Infinity;
   private suppressed = 0;
 
-  /** Registers the exception counter, so a process creates one instance for all of its HTTP servers. */
+  /**
+   * Registers the metric that counts exceptions. It can be registered only once, so all HTTP servers of a
+   * process must share one instance.
+   */
   constructor(
     private readonly logger: Logger,
     metrics: Metrics,

@@ -12,11 +12,11 @@ export interface HttpResponse {
   headers: string[];
   /** Additional pre-serialized header lines, each ending in CRLF, for frequent responses. */
   fields?: string;
-  /** A string body must be ASCII, so that its length equals its size in bytes. */
+  /** The response body. A string must be ASCII, so that its length equals its size in bytes. */
   body: Uint8Array | string;
   /** For a HEAD response, the size of the body that a GET would return. */
   bodyBytes?: number;
-  /** Streams the body; replaces `body`. */
+  /** Produces a streamed body, which is sent instead of `body`. */
   source?: ResponseBodySource;
   /** The error code, if this is an error response. */
   code?: ErrorCode;
@@ -24,7 +24,10 @@ export interface HttpResponse {
 
 /** Produces a large or unbounded response body, such as an export or a watch stream. */
 export interface ResponseBodySource {
-  /** True if the body is valid wherever it ends, as for a watch. False if it must be complete. */
+  /**
+   * True if the stream may end at any point, like a watch. False if a truncated body is an error, like an
+   * export.
+   */
   readonly isEndless: boolean;
   /** Called after the headers are written. `output` is valid until it is ended or `stopped` is called. */
   begin(output: ResponseBodySink): void;

@@ -21,7 +21,10 @@ interface Basics {
 
 export type CounterDeclaration = Basics & { type: 'counter' };
 export type GaugeDeclaration = Basics & { type: 'gauge' };
-/** `buckets` are the ascending upper bounds, in the unit of the name's suffix. */
+/**
+ * The declaration of a histogram. `buckets` are the ascending upper bounds, in the unit that the metric's
+ * name ends with.
+ */
 export type HistogramDeclaration = Basics & { type: 'histogram'; buckets: readonly number[] };
 export type MetricDeclaration = CounterDeclaration | GaugeDeclaration | HistogramDeclaration;
 

@@ -30,7 +30,8 @@ export interface MetricsOptions {
 }
 
 /**
- * Sampling interval of prom-client's event loop monitor. It is long because those metrics are not exported.
+ * Sampling interval of prom-client's built-in event loop monitor, in milliseconds. It is long because the
+ * monitor's metrics are not exported.
  */
 const unusedProbeMs = 60_000;
 
@@ -112,8 +113,8 @@ export class Metrics {
 }
 
 /**
- * A histogram that reads its buckets from a `BucketHistogram`. prom-client's `observe` costs more than a small
- * request.
+ * A prom-client histogram that reads its buckets from a `BucketHistogram` at scrape time. This avoids
+ * prom-client's `observe`, which takes more CPU time than serving a small request.
  */
 class ExternalHistogram extends Histogram {
   constructor(

@@ -3,7 +3,10 @@
  * bounds the delay that they cause for small, urgent messages.
  */
 
-/** No bulk frame is sent while this many bytes are queued. At 1 Gbit/s, they take about 4 ms to transmit. */
+/**
+ * Size of the connection's send queue, in bytes, at which low-priority frames are held back. Sending this
+ * much takes about 4 ms at 1 Gbit/s.
+ */
 const highWaterBytes = 512 * 1024;
 
 export class BulkSendQueue {
@@ -11,8 +14,8 @@ export class BulkSendQueue {
   /** Total size of the frames that are waiting in this queue. */
   bytes = 0;
   /**
-   * Size of the latest bulk frame passed to the connection. Little of the earlier ones was still queued by
-   * then.
+   * Size of the last low-priority frame that was passed to the connection. It approximates how much of the
+   * connection's send queue is low-priority data.
    */
   latestFrameBytes = 0;
 

@@ -24,11 +24,13 @@ export function preamble(purpose: ConnectionPurpose): Uint8Array {
 }
 
 export class FrameParser {
-  /** The purpose that the peer declared; null until its preamble is complete. */
+  /**
+   * The connection purpose that the peer declared in its preamble; null until the preamble has been received.
+   */
   purpose: ConnectionPurpose | null = null;
   private readonly chunks: Uint8Array[] = [];
   private buffered = 0;
-  /** Consumed bytes of the first chunk. */
+  /** Number of bytes of the first buffered chunk that have already been parsed. */
   private consumed = 0;
   /** Payload length of the frame being read; -1 between frames. */
   private payloadBytes = -1;

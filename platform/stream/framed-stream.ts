@@ -36,8 +36,8 @@ export type CloseReason = (typeof closeReasons)[number];
 /** Maximum frame size before the handshake. */
 const maxHelloBytes = 4_096;
 /**
- * Maximum frame size. A frame is closed once it reaches 256 KiB, and its last message may have the maximum
- * size.
+ * Maximum frame size, in bytes. Senders stop adding messages to a frame at 256 KiB, but the last message
+ * added may have the maximum message size.
  */
 const maxFrameBytes = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
@@ -96,7 +96,7 @@ export interface StreamHandler {
 }
 
 export class FramedStream {
-  /** The current handler. The handshake's handler is replaced by that of the connection's owner. */
+  /** Receives the connection's frames and its close event. It is replaced when the handshake completes. */
   handler: StreamHandler;
   /** The keepalive frame, sent when the connection is otherwise idle. */
   keepaliveFrame: Uint8Array = emptyFrame;
@@ -139,7 +139,9 @@ export class FramedStream {
     return this.closedReason === null;
   }
 
-  /** The purpose that the peer declared; null until its preamble has arrived. */
+  /**
+   * The connection purpose that the peer declared in its preamble; null until the preamble has been received.
+   */
   get purpose(): ConnectionPurpose | null {
     return this.parser.purpose;
   }
@@ -150,8 +152,8 @@ export class FramedStream {
   }
 
   /**
-   * A lower bound on the queued bytes that are not bulk data. Flow control that uses it is not throttled by
-   * bulk transfers.
+   * A lower bound on the number of queued bytes that belong to regular, not low-priority, frames. Flow
+   * control uses it so that large background transfers do not throttle other traffic.
    */
   get urgentBytes(): number {
     return Math.max(0, this.queuedBytes - this.bulk.latestFrameBytes);
@@ -196,7 +198,8 @@ export class FramedStream {
   }
 
   /**
-   * Adds a message to the frame of this event loop iteration. It is dropped if the connection is closed.
+   * Queues a message. The messages of one event loop iteration are sent together. The message is dropped if
+   * the connection is closed.
    *
    * @throws WireError if the message cannot be encoded.
    */
@@ -213,7 +216,8 @@ export class FramedStream {
   }
 
   /**
-   * Enforces the queue limit. It is checked before a message is added, so an empty queue accepts any message.
+   * Closes the connection if its send queue is over the limit, and returns whether a message may be added.
+   * The new message is not counted, so an empty queue accepts a message of any size.
    */
   private checkCapacity(): boolean {
     if (this.closedReason !== null) return false;

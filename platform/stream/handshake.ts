@@ -25,7 +25,7 @@ export const handshakeRejections = [
   'unexpected_role',
   /** The connection was opened by the wrong side of the pair. */
   'wrong_direction',
-  /** A later boot of the same worker is already connected. */
+  /** A more recently started process of the same worker is already connected. */
   'stale_boot',
   'too_many_connections',
 ] as const;
@@ -40,7 +40,10 @@ export function encodeHello(self: HandshakeIdentity, seen: Hello['seen']): Uint8
   return encode(helloCodec, { protocolVersion, ...self, seen });
 }
 
-/** Encodes a `Hello` for a non-member. It discloses only the protocol version and the role. */
+/**
+ * Encodes the `Hello` message for a peer that does not belong to this cluster. It discloses only the protocol
+ * version and this process's role.
+ */
 export function encodeBlankHello({ role }: HandshakeIdentity): Uint8Array {
   const anonymous = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
   return encode(helloCodec, { protocolVersion, role, ...anonymous, seen: null });

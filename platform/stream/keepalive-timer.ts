@@ -10,13 +10,13 @@ export interface KeepaliveTarget {
 }
 
 /**
- * Checks per idle timeout. A keepalive is sent on every second check, so it can be late without causing a
- * timeout.
+ * Number of times that each connection is checked within one idle timeout. A keepalive is sent on every
+ * second check, which leaves a margin for it to be late.
  */
 const checksPerTimeout = 3;
 /**
- * Caps the timeout from which the check interval is derived: peers may still run with the default after it is
- * raised here.
+ * Upper bound on the idle timeout that is used to compute the keepalive interval. If this process has a
+ * longer timeout, its peers may still use the default and expect keepalives that often.
  */
 const maxTimeoutMs = defaultLimits.peerIdleTimeoutMs;
 

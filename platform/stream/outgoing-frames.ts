@@ -6,13 +6,16 @@
 import { WireError, Writer, type Codec } from '../../core/protocol/wire/wire.js';
 
 /**
- * A frame is closed at this size, so that the receiver can start processing before the whole batch has
- * arrived.
+ * Size in bytes at which a frame is finished and a new one is started, so that the receiver can begin
+ * processing before the whole batch has arrived.
  */
 const targetFrameBytes = 256 * 1024;
 const maxMessagesPerFrame = 65_536;
 const frameHeaderBytes = 8;
-/** A buffer that has grown beyond this size during a burst is not reused. */
+/**
+ * Maximum size of a send buffer that is kept for reuse, in bytes. A buffer that grew larger during a burst is
+ * discarded.
+ */
 const maxReusedBytes = 1024 * 1024;
 
 export class OutgoingFrames {

@@ -42,7 +42,10 @@ export interface DialerOptions {
 }
 
 export interface DialerHandler {
-  /** Returns the latest boot of the peer that this process has recorded. */
+  /**
+   * Returns the most recent process start (boot) of the peer that this process has recorded, to be sent in
+   * the `Hello`.
+   */
   seen(): Hello['seen'];
   /** Called after a successful handshake. The callee must set the connection's handler. */
   opened(stream: FramedStream, hello: Hello): void;
@@ -63,7 +66,9 @@ export class StreamDialer {
   private stream: FramedStream | null = null;
   private stopped = false;
   private retryDelayMs = retryMs;
-  /** Consecutive failed handshakes. Selects the key for the next attempt. */
+  /**
+   * Number of consecutive failed handshakes. It selects which cluster key the next connection attempt uses.
+   */
   private failedHandshakes = 0;
   /**
    * The last logged failure. Identical failures are not logged again, so a long outage does not flood the
@@ -88,7 +93,10 @@ export class StreamDialer {
     this.stream?.close('stopped');
   }
 
-  /** Schedules a reconnect. The owner of the connection must call this when the connection closes. */
+  /**
+   * Schedules a reconnect. The code that took over the established connection must call this when the
+   * connection closes.
+   */
   onClosed({ reason, detail }: StreamClosure): void {
     this.stream = null;
     this.options.metrics.countClosed(reason);

@@ -34,12 +34,16 @@ export interface ServerOptions {
 }
 
 export interface ServerHandler {
-  /** Returns the latest boot of the peer that this process has recorded. */
+  /**
+   * Returns the most recent process start (boot) of the peer that this process has recorded, to be sent in
+   * the `Hello`.
+   */
   seen(hello: Hello): Hello['seen'];
   /** Runs checks in addition to `validateHello`. Returns the reason for rejecting the peer, or null. */
   validate(hello: Hello): HandshakeRejection | null;
   /**
-   * Called after a successful handshake. The callee must set the connection's handler and count its close.
+   * Called after a successful handshake. The callee must set the connection's handler, and later record its
+   * closing in the metrics.
    */
   opened(stream: FramedStream, hello: Hello): void;
 }

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket, connect, createSecureContext } from 'node:tls';
 import type { ClusterKey, ClusterKeys } from './cluster-keys.js';
 
-/** A 32-byte pre-shared key requires a SHA-256 cipher suite. */
+/** The TLS cipher suite of peer connections. It must use SHA-256, because the pre-shared key has 32 bytes. */
 const suites = 'TLS_AES_128_GCM_SHA256';
 const context = { minVersion: 'TLSv1.3', ciphers: suites } as const;
 const serverContext = createSecureContext(context);

@@ -14,7 +14,7 @@ import { socketReadCount } from '../shared-read-buffer.js';
  */
 const maxPolls = 4;
 
-/** Number of batches that this process has run. The work in one batch shares its fixed cost. */
+/** Counts the batches of deferred work that this process has run at the end of an event loop iteration. */
 export const flushCount = { count: 0 };
 
 export class EndOfTick {
@@ -25,7 +25,10 @@ export class EndOfTick {
   private pollsLeft = 0;
   private previousReadCount = 0;
 
-  /** Runs `run` once at the end of this iteration. Work that it defers in turn runs in the same batch. */
+  /**
+   * Schedules `run` for the end of this event loop iteration. If `run` defers more work, that runs in the
+   * same batch.
+   */
   readonly defer = (run: () => void): void => {
     this.work.push(run);
     this.schedule();
@@ -52,8 +55,8 @@ export class EndOfTick {
   }
 
   /**
-   * Polls again or runs the batch. It always polls once more, since it is unknown whether input was pending
-   * at first.
+   * Either lets the event loop poll the sockets once more or runs the batched work. There is always at least
+   * one extra poll, because it is not known at first whether more input is pending.
    */
   private readonly pollAgain = (): void => {
     this.pollsLeft -= 1;

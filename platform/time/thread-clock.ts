@@ -20,7 +20,10 @@ export class ThreadClock {
   private readonly descriptor: number | null;
   private readonly line = Buffer.alloc(maxLineBytes);
 
-  /** Must be called on the thread that will read the clock. The file is never closed. */
+  /**
+   * Opens the scheduler statistics of the calling thread, so the clock must be created on the thread that
+   * will read it. The file is never closed.
+   */
   constructor(file = schedstatPath) {
     this.descriptor = tryOpen(file);
   }
@@ -31,9 +34,9 @@ export class ThreadClock {
   }
 
   /**
-   * Returns the milliseconds since `startedAt`, a value from `now`. If the thread is preempted within `now`,
-   * between reading the clock and the statistics, the result is too high (at the start) or too low (at the
-   * end).
+   * Returns the milliseconds since `startedAt`, which is a result of `now`. The measurement can be too high
+   * or too low if the thread was preempted inside `now`, between reading the system clock and the scheduler
+   * statistics.
    */
   since(startedAt: number): number {
     return Math.max(0, this.now() - startedAt);

@@ -6,7 +6,10 @@ import { msToAlignedTime } from './aligned-timer.js';
 
 export interface TickRate {
   everyMs: number;
-  /** The interval while idle. These ticks are aligned to the wall clock. */
+  /**
+   * The tick interval while the state machine is idle, in milliseconds. These ticks occur at multiples of the
+   * interval on the wall clock.
+   */
   idleMs: number;
 }
 

@@ -23,7 +23,7 @@ const octets = (content: Uint8Array) => der(0x04, content);
 const bits = (unused: number, content: Uint8Array) => der(0x03, Buffer.of(unused), content);
 const identifier = (hex: string) => der(0x06, Buffer.from(hex, 'hex'));
 
-/** ecdsa-with-SHA256 */
+/** The DER-encoded identifier of the signature algorithm, ecdsa-with-SHA256. */
 const algorithm = sequence(identifier('2a8648ce3d040302'));
 const commonName = identifier('550403');
 const serverAuth = identifier('2b06010505070301');

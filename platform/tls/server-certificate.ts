@@ -27,8 +27,8 @@ export interface CertificateListener {
 }
 
 /**
- * P-384 is excluded: Node.js clients offer it first, and it raises the CPU time of a handshake from 1 ms to 4
- * ms.
+ * TLS settings of the client port. The P-384 curve is excluded, because Node.js clients offer it first and it
+ * raises the CPU time of a handshake from 1 ms to 4 ms.
  */
 const settings = { minVersion: 'TLSv1.2', ecdhCurve: 'X25519:P-256' } as const;
 const reloadIntervalMs = 10_000;
@@ -39,7 +39,7 @@ const ticketKeyBytes = 48;
 const serverUsages = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
 
 export class ServerCertificate {
-  /** Null until a usable certificate has been loaded. */
+  /** The TLS context with the current certificate; null until a usable certificate has been loaded. */
   context: SecureContext | null = null;
   /** Expiry time in milliseconds since the Unix epoch; 0 without a certificate. */
   expiresAt = 0;
@@ -65,8 +65,8 @@ export class ServerCertificate {
   }
 
   /**
-   * Reads the files and switches to their certificate. A certificate outside its validity period is accepted
-   * only if there is no other, so one that is not valid yet is picked up by a later call.
+   * Reads the certificate files and starts using their certificate. An expired or not yet valid certificate
+   * is used only if none is loaded; a later call picks it up once it is valid.
    *
    * @returns Whether the certificate changed.
    * @throws {@link CertificateError} if the files are rejected. The previous certificate stays in use.

@@ -17,14 +17,14 @@ export interface Denial {
   /** The missing permission, or null if the client is unauthenticated. */
   permission: RequiredPermission | null;
   status: number;
-  /** Whether the request was allowed anyway because of `observe` mode. */
+  /** Whether the request was allowed despite the denial, because the authentication mode is `permissive`. */
   isPermissive: boolean;
 }
 
 export class Auditor {
   constructor(private readonly log: AuditSink) {}
 
-  /** True if writes are audited and the log has no capacity for more of them. */
+  /** True if writes must be audited but the audit log's backlog is full. */
   get isBacklogged(): boolean {
     const { level, isBacklogged } = this.log;
     return isBacklogged === true && (level === 'writes' || level === 'all');

@@ -9,9 +9,10 @@ import type { ApiRequest } from '../request-types.js';
 import type { RequestAuthorizer, AuthContext } from './authorizer.js';
 
 /**
- * Authorizes and admits a request, and audits it when its response ends or its connection closes.
+ * Authorizes an Express request and charges it to the client's rate limit. The request is audited when its
+ * response ends or its connection closes.
  *
- * @returns The request's identity, for further checks by the gate.
+ * @returns The request's authentication context, for further checks by the authorizer.
  * @throws KvorumError if the request is rejected.
  */
 export function authorizeRequest(

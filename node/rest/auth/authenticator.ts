@@ -39,7 +39,10 @@ export interface AuthenticatorOptions {
 const maxCachedClients = 10_000;
 const maxCachedFailures = 1_000;
 const secondMs = 1_000;
-/** Delay until clients evicted from a full cache are rechecked, since their expiry is no longer tracked. */
+/**
+ * Delay after an eviction from the full client cache until open requests are reauthorized, in milliseconds.
+ * The token expiry of an evicted client is no longer tracked, so this check replaces it.
+ */
 const recheckMs = 10_000;
 
 const monitorRules: readonly AccessRule[] = [{ keys: [], verbs: ['view'] }];
@@ -53,7 +56,7 @@ export class Authenticator {
   private readonly verifications = new Map<string, Promise<void>>();
   /** Rate limits by subject, because all tokens of a ServiceAccount share one limit. */
   private readonly rateLimiters = new Map<string, ClientRateLimiter>();
-  /** The error with which the verification of a token failed, by the hash of the token. */
+  /** Errors from failed token verifications, keyed by token hash. */
   private readonly failures = new Map<string, unknown>();
   private readonly verificationLimiter = new VerificationLimiter();
   /** Cached wall-clock time, updated every second so that requests need not read the clock. */
@@ -188,7 +191,8 @@ export class Authenticator {
   }
 
   /**
-   * Creates the client for a verified token. If no rule matches, it is authenticated but has no permissions.
+   * Creates the authenticated client for a verified token. If no access rule matches the token, the client
+   * has no permissions.
    */
   private clientForClaims(signed: VerifiedClaims): AuthenticatedClient {
     const { serviceAccount, issuer, claims } = signed;
@@ -275,7 +279,10 @@ function tokenName(hash: string): string {
 }
 
 const perSecondMax = 200;
-/** Failed verifications after which an address is blocked. Legitimate clients cause none. */
+/**
+ * Number of failed token verifications after which an IP address is blocked. Legitimate clients cause no such
+ * failures.
+ */
 const forgedMax = 20;
 const blockSeconds = 10;
 
@@ -288,7 +295,10 @@ class VerificationLimiter {
   private readonly forged = new Map<string, number>();
   private seconds = 0;
 
-  /** Consumes one verification. Throws `overloaded` if the limit is reached or the address is blocked. */
+  /**
+   * Counts one signature verification against the rate limit. Throws `overloaded` if the limit is reached or
+   * the address is blocked.
+   */
   acquire(address: string): void {
     if (this.started >= perSecondMax || (this.forged.get(address) ?? 0) >= forgedMax)
       throw new KvorumError(

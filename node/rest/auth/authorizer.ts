@@ -52,7 +52,8 @@ export interface AuthContext {
   /** The `Authorization` header, or null if it is absent. */
   authorization: string | null;
   /**
-   * Whether the loopback authentication bypass applies. Kubernetes has already authorized access to the pod.
+   * Whether the request may skip authentication because it arrived on the pod's loopback address, as with
+   * `kubectl port-forward`. Kubernetes has already authorized such access.
    */
   isLocal?: boolean;
   /** The request ID, or an empty string if there is none. */
@@ -62,8 +63,8 @@ export interface AuthContext {
   /** Cache used by the authorizer, because requests on a connection usually come from the same client. */
   authCache?: AuthenticationCache;
   /**
-   * Set by {@link RequestAuthorizer.check}: the client that this request is charged and attributed to, even if its token
-   * expires or is revoked before the request completes.
+   * The authenticated client, set by {@link RequestAuthorizer.check}. Rate limits and audit records use this
+   * client even if its token expires or is revoked before the request completes.
    */
   client?: AuthenticatedClient | null;
 }
@@ -72,12 +73,13 @@ export interface RequestAuthorizer {
   /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /**
-   * Authenticates and authorizes a request. Charges nothing, so it may be called repeatedly.
+   * Authenticates and authorizes a request. It does not count against rate limits, so it may be called
+   * repeatedly.
    *
    * @throws KvorumError unless the client may access everything that the request changes or reveals.
    */
   check(auth: AuthContext, apiRequest: ApiRequest): void;
-  /** Returns whether a client that passed {@link check} has another permission. Records nothing. */
+  /** Returns whether a client that passed {@link check} also has `permission`. A denial is not audited. */
   permits(auth: AuthContext, permission: RequiredPermission): boolean;
   /**
    * Charges one request to the client's rate limit. Call once per request, after {@link check}.
@@ -86,18 +88,20 @@ export interface RequestAuthorizer {
    */
   admit(auth: AuthContext): void;
   /**
-   * Charges the request body. Call once per request, immediately before performing it.
+   * Counts the request body against the client's byte rate limit. Call it once per request, immediately
+   * before executing the request.
    *
    * @throws KvorumError `rate-limited` if the byte limit is exhausted, or `overloaded` if the request is a
-   * write that the audit log has no capacity to record.
+   *   write that the audit log has no capacity to record.
    */
   start(auth: AuthContext, apiRequest: ApiRequest, bodyBytes: number): void;
-  /** Charges part of a streamed request body. */
+  /** Counts `bytes` of a streamed request body against the client's rate limit. */
   charge(auth: AuthContext, bytes: number): void;
   /** Returns how many milliseconds a streamed write must wait before it reads more; 0 if it may continue. */
   delayMs(auth: AuthContext): number;
   /**
-   * Audits a completed request and charges its response body. Call whether or not the client is connected.
+   * Writes the audit record of a completed request, and counts its response body against the client's rate
+   * limit. Call it even if the client has disconnected.
    *
    * @param status - The HTTP status; undefined if there is none, as for a row of an import.
    */

@@ -29,11 +29,11 @@ export interface AuthorizerDependencies {
   policyFile: PolicyFile | undefined;
   metrics: Metrics;
   logger: Logger;
-  /** Receives the problems of the access policy. */
+  /** The registry of rejected configuration, to which errors in the access policy are reported. */
   rejected?: RejectedConfiguration;
-  /** Client TLS settings. A policy from the cluster can change the mode. */
+  /** The TLS mode of the client port. An access policy received from the cluster can overwrite it. */
   tls: { mode: TlsMode };
-  /** Provides the ring, from which the number of workers is read. */
+  /** Provides the ring configuration, whose worker count is used to divide rate limits. */
   worker: { ring(): RingRecord | null };
 }
 
@@ -68,7 +68,10 @@ export function createAuthorizer(
   return authorizer;
 }
 
-/** Applies the access file whenever it changes. Returns a function that reports its current problem. */
+/**
+ * Loads the access policy file into the authorizer whenever the file changes. Returns a function that returns
+ * the file's current error, if any.
+ */
 function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger): () => string {
   let current = '';
   watchPolicyFile(file, ({ grants, problem }) => {
@@ -84,8 +87,9 @@ function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger):
 }
 
 /**
- * Applies the policies that the cluster distributes. A worker that has ever stored one rejects all requests
- * until it has a current one. Returns a function that reports the current problem of the policy.
+ * Loads each access policy that the cluster distributes into the authorizer. A worker that has ever stored
+ * such a policy rejects all requests until it has a current one. Returns a function that returns the policy's
+ * current error, if any.
  */
 function followCluster(
   authorizer: PolicyAuthorizer,

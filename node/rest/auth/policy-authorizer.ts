@@ -1,10 +1,10 @@
 /**
  * Token-based authorizer. Rejects all requests until an access policy is loaded. The latest policy always
- * applies: long polls and watches are reauthorized after every change.
+ * applies: long polls and watches are reauthorized after every change. The policy selects one of three modes:
  *
- *   open       allows everything
- *   observe    allows everything, but counts and audits requests that would be denied
- *   enforce    denies unauthorized requests
+ *   disabled     allows everything
+ *   permissive   allows everything, but counts and audits requests that would be denied
+ *   enforce      denies unauthorized requests
  */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
@@ -48,12 +48,15 @@ const auditPollMs = 50;
 const localClient = createBuiltInClient(loopbackIdentity);
 
 export class PolicyAuthorizer implements RequestAuthorizer {
-  /** Null until an access policy has been loaded. */
+  /** The authentication mode of the current access policy; null until a policy has been loaded. */
   private mode: AuthMode | null = null;
   private readonly authenticator: Authenticator;
   private readonly listeners: (() => void)[] = [];
   private readonly auditor: Auditor;
-  /** Number of requests that `observe` mode would have denied, by reason. */
+  /**
+   * Number of requests that were allowed only because the mode is `permissive`, by the reason for which they
+   * would have been denied.
+   */
   readonly permissiveDenials = { unauthenticated: 0, forbidden: 0, limited: 0 };
 
   constructor(private readonly options: PolicyAuthorizerOptions) {
@@ -181,7 +184,8 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   }
 
   /**
-   * Authenticates a request. A token overrides the loopback bypass, so that users can test its permissions.
+   * Authenticates a request. If it has a token, the token is used even on a loopback connection that needs
+   * none, so that users can test the token's permissions.
    */
   private authenticate({
     authorization,

@@ -1,9 +1,10 @@
 /**
- * Returns the permissions that each request requires. Commands declare theirs in `node/service/operations`.
+ * Determines the permissions that each API request requires. Commands declare theirs in
+ * `node/service/operations`.
  *
- * Permissions cover everything that a response can reveal: whether a condition is met, the version in a `412`,
- * the result of an increment, and the first response in a retry. A conditional write therefore requires `read`.
- * Learning whether the key existed is part of `write`.
+ * A request needs permission for everything that its response can reveal: whether a condition is met, the
+ * version in a `412`, the result of an increment, and the stored response that a retry receives. A
+ * conditional write therefore requires `read`. `write` alone is enough to learn whether the key existed.
  */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { permissionsOf } from '../../service/commands.js';

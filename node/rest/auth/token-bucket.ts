@@ -36,8 +36,8 @@ class TokenBucket {
 }
 
 /**
- * One client's rate limits on this worker: an equal share of its cluster-wide limits, which follows the
- * worker count.
+ * Enforces one client's rate limits on this worker. Each worker allows an equal share of the client's
+ * cluster-wide limits, and adjusts that share when the number of workers changes.
  */
 export class ClientRateLimiter {
   private readonly requests: TokenBucket;

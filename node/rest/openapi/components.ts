@@ -112,7 +112,7 @@ export const pathKey = {
 };
 const entityTag = '(W/)?"[!#-~]*"';
 const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityTag})*)$` };
-/** A version, with or without the quotes of an entity tag. */
+/** Schema of a parameter that contains a key version, with or without the quotes of an entity tag. */
 export const versionParameter = { type: 'string', pattern: `^(${versionPattern}|"${versionPattern}")$` };
 export const ifMatch = headerParameter(
   'If-Match',

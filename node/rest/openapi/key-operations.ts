@@ -1,4 +1,4 @@
-/** `/v1/kv` and `/v1/kv/{key}` in the OpenAPI specification. */
+/** The OpenAPI definitions of the single-key routes, `/v1/kv` and `/v1/kv/{key}`. */
 import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
 import { maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
 import { tagPattern } from '../../service/write-fields.js';
@@ -135,8 +135,8 @@ const postOperation = (idSuffix: string) => ({
 });
 
 /**
- * Returns the single-key path item. `idSuffix` is a suffix for the operation IDs, which name functions in generated
- * clients.
+ * Returns the OpenAPI path item of a single-key route. `idSuffix` is appended to each operation ID, from
+ * which client generators derive function names.
  */
 export const keyOperations = (parameter: object, idSuffix: string) => ({
   parameters: [parameter],

@@ -22,7 +22,10 @@ const range = [
   queryParameter('start', 'Instead of `prefix`: the inclusive start of the range.', prefixSchema),
   queryParameter('end', 'The exclusive end of the range.', keySchema),
 ];
-/** A batch response: either per-operation results, or an error for the entire request. */
+/**
+ * Returns the OpenAPI definition of a batch response, which has either one result per operation or an error
+ * for the entire request.
+ */
 const results = (description: string) => ({
   description,
   content: { ...json('BatchResults'), 'application/problem+json': json('Problem')['application/json'] },

@@ -1,4 +1,4 @@
-/** `/v1/claim` and `/v1/redrive` in the OpenAPI specification. */
+/** The OpenAPI definitions of the job queue routes, `/v1/claim` and `/v1/redrive`. */
 import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
 import { tagPattern } from '../../service/write-fields.js';

@@ -8,7 +8,10 @@ import { transactionSchema } from '../routes/transaction-endpoint.js';
 
 type Schema = z.core.JSONSchema.JSONSchema;
 
-/** Merges operations into one object with the fields of all. The first operation with a field describes it. */
+/**
+ * Merges the schemas of several operation types into one object schema that has all of their fields. If
+ * several define a field, the first definition is used.
+ */
 function mergeOperations(variants: Schema[]): Schema {
   const properties: Schema['properties'] = {};
   for (const [name, field] of variants.flatMap((variant) => Object.entries(variant.properties ?? {})))

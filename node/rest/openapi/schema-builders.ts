@@ -2,7 +2,7 @@
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import { ttlSecondsMax } from '../../service/write.js';
 
-/** Epochs and byte counts exceed 32 bits. */
+/** Schema of a 64-bit integer. 32 bits are not enough for replication epochs and byte counts. */
 export const integer = { type: 'integer', format: 'int64' } as const;
 export const count = { ...integer, minimum: 0 } as const;
 export const text = { type: 'string' } as const;
@@ -14,7 +14,10 @@ export const safeInteger = {
   maximum: Number.MAX_SAFE_INTEGER,
 } as const;
 export const ttlSeconds = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
-/** A prefix or a bound of a range. The limit is in bytes, so the server can reject a shorter non-ASCII text. */
+/**
+ * Schema of a key prefix or a range bound. `maxLength` counts characters but the server counts bytes, so it
+ * can reject a shorter non-ASCII string.
+ */
 export const prefixSchema = { ...text, maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' } as const;
 export const keySchema = { ...prefixSchema, minLength: 1 } as const;
 
@@ -41,7 +44,7 @@ export const nextAfter = {
   description: 'Present if more may follow. Pass it as `after` to get the next page.',
 };
 
-/** Returns the content of a JSON body that has a named schema. */
+/** Returns the OpenAPI `content` object of a JSON body that references the schema with the given name. */
 export function json(schema: string) {
   return { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } };
 }

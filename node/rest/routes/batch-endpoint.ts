@@ -59,7 +59,10 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
     );
   }
 
-  /** Returns an empty batch, so that the client is authenticated before the body is read. */
+  /**
+   * Validates the request head and returns an empty batch as a placeholder, so that the client can be
+   * authenticated before the body is read.
+   */
   accept(head: RequestHead, { query }: SplitTarget): BatchRequest {
     parseQuery(query, []);
     rejectConditions(head);
@@ -136,8 +139,9 @@ function failed(code: ErrorCode, detail: string): ItemJson {
 }
 
 /**
- * Returns 200 if every operation completed, and otherwise a status that makes the client retry. 504 takes
- * precedence, because that operation may have been applied.
+ * Returns the HTTP status of a batch: 200 if every operation completed, and otherwise a status that makes the
+ * client retry. 504 takes precedence over other errors, because an operation that timed out may have been
+ * applied.
  */
 function overallStatus(results: readonly ItemJson[]): number {
   let found = 200;
@@ -159,16 +163,19 @@ export const batchSchema = boundedArray(z.preprocess(withCurrentNames, operation
   'The operations are independent. Those on one key are performed in order.',
 );
 
-/** Validates about three times as fast as the schema that it is compiled from. */
+/** The compiled form of `batchSchema`, which validates about three times as fast. */
 const compiledSchema = z.compile(batchSchema);
 
-/** Limits the idempotency key of a batch. Each write appends its position to it. */
+/**
+ * Maximum length of a batch's idempotency key. It leaves room for the suffix `#<index>`, which gives each
+ * write in the batch its own key.
+ */
 export const batchKeyLengthMax = 255 - `#${batchItemsMax}`.length;
 
 /**
- * Returns the commands of a batch.
+ * Parses the body of a batch request into commands.
  *
- * @param idempotencyKey - That of the whole batch; '' if it has none.
+ * @param idempotencyKey - The idempotency key of the whole batch; '' if it has none.
  * @throws KvorumError if the body is malformed.
  */
 function parseBatch(body: Uint8Array, idempotencyKey: string, limits: Limits): BatchItem[] {

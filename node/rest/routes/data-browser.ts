@@ -15,7 +15,7 @@ export const dataBrowser = {
   entryModule: 'ui/data-browser/main.js',
 };
 
-/** Adds the data browser's routes. `livePage` is the URL of the status page, or null if not configured. */
+/** Adds the routes of the data browser web UI. `statusPageUrl` is null if no status page is configured. */
 export function addDataBrowser(app: Express, statusPageUrl: string | null): void {
   // A relative redirect also works behind a proxy.
   app.get('/ui', (_request, response) => response.redirect(308, 'ui/'));

@@ -19,7 +19,7 @@ import { decodeKey } from '../../service/json-fields.js';
 
 const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
-/** How long a stream retries a page that cannot be read. */
+/** How long a streamed export keeps retrying a page of keys that cannot be read, in milliseconds. */
 const retryForMs = 60_000;
 const retryPauseMs = 500;
 
@@ -43,7 +43,10 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
     return { type: 'export', query, omitsExpiring, isPaged: parameters.has('limit') };
   }
 
-  /** The first page determines the status. */
+  /**
+   * Runs the export. The first page of keys is read before responding, so that a failure can still set the
+   * HTTP status.
+   */
   perform(apiRequest: ExportRequest, caller: Caller, respond: Respond): void {
     const format = ({ isPaged }: ExportRequest, page: ExportResult) => {
       if (page.type !== 'found') return failureResponse(page);

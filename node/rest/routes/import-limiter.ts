@@ -8,7 +8,7 @@ const maxSlots = 8;
 const gracePeriodMs = 5_000;
 const bytesPerSecondMin = 16 * 1024;
 
-/** Thrown when a slow import is evicted to free its slot. */
+/** Thrown when a very slow import is aborted so that a new import can run within the concurrency limit. */
 export class ImportEvictedError extends Error {}
 
 export class ImportLimiter {
@@ -17,7 +17,10 @@ export class ImportLimiter {
   /** @param now - Returns the monotonic time, in milliseconds. */
   constructor(private readonly now: () => number = () => performance.now()) {}
 
-  /** Acquires a slot. Returns null if all are in use and none is slow enough to evict. */
+  /**
+   * Reserves capacity for one import. Returns null if the concurrency limit is reached and no running import
+   * is slow enough to be aborted.
+   */
   acquire(): ImportSlot | null {
     if (this.slots.size >= maxSlots && !this.evictSlowest()) return null;
     const slot = new ImportSlot(this.now, () => this.slots.delete(slot));
@@ -36,12 +39,15 @@ export class ImportLimiter {
 class ImportSlot {
   private bytes = 0;
   private waitedMs = 0;
-  /** When the current wait for client data started. Null if the server is processing. */
+  /**
+   * Time at which the import started to wait for more data from the client; null while the server is
+   * processing data.
+   */
   private waitsSince: number | null = null;
   private wake: (error: ImportEvictedError) => void = () => undefined;
   private isEvicted = false;
 
-  /** @param release - Releases the slot. */
+  /** @param release - Frees this import's place in the concurrency limit. */
   constructor(
     private readonly now: () => number,
     readonly release: () => void,

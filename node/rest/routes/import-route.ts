@@ -64,7 +64,10 @@ export function addImportRoute(app: Express, { service, authorizer }: ImportServ
   rejectOtherMethods(app, importPath, 'PUT, POST');
 }
 
-/** Extends the visit itself, because the gate stores the authenticated client in it. */
+/**
+ * Turns `auth` into a `Caller` by adding fields to it. It is not copied, because the authorizer stores the
+ * authenticated client in that object.
+ */
 function toCaller(auth: AuthContext, request: Request): Caller {
   const traceparent = request.get('traceparent') ?? null;
   const fields = { method: request.method, bodyBytes: 0, isGone: false, authorized: null };
@@ -118,12 +121,21 @@ async function discardBody(request: Request): Promise<void> {
   await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, discardForMs))]);
 }
 
-/** Bytes read between two checks. An import that is smaller than this is never delayed. */
+/**
+ * Number of request body bytes that are read between two rate limit checks. A smaller import is never
+ * delayed.
+ */
 const burstBytes = 128 * 1024;
-/** Long delays are divided into steps, so that a closed connection is noticed. */
+/**
+ * Maximum duration of one sleep while an import is throttled, in milliseconds. Longer delays are split, so
+ * that a closed connection is noticed.
+ */
 const stepMsMax = 250;
 
-/** Yields the chunks of a request body, and charges each to the client. */
+/**
+ * Yields the chunks of a request body, counting them against the client's rate limit and pausing when it is
+ * exceeded.
+ */
 async function* throttleBody(
   request: IncomingMessage,
   authorizer: RequestAuthorizer,
@@ -141,7 +153,7 @@ async function* throttleBody(
   }
 }
 
-/** Resolves when an import may continue. Rejects if the connection closes while it waits. */
+/** Resolves when a throttled import may continue. Rejects if the connection closes in the meantime. */
 async function waitForCapacity(
   { socket }: IncomingMessage,
   authorizer: RequestAuthorizer | null,

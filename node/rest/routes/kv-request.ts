@@ -33,7 +33,10 @@ import {
 } from '../request-fields.js';
 
 type PostCommand = IncrementCommand | RenewCommand | EnqueueCommand | ReleaseCommand;
-/** `encodedKey`: the key as it appears in the path, or '' if it is in the query. The response reuses it. */
+/**
+ * A parsed PUT request. `encodedKey` is the key as it appears in the URL path, which the response reuses, or
+ * '' if the key is in the query.
+ */
 export type PutRequest = PutCommand & { encodedKey: string };
 export type KeyCommand = GetCommand | GetVersionCommand | PutRequest | DeleteCommand | PostCommand;
 
@@ -42,7 +45,10 @@ type Parameters = ReadonlyMap<string, string>;
 const readParameters = ['key', 'consistency', 'minVersion', 'wait', 'includeTtl', 'version'];
 const deleteParameters = ['key'];
 const putParameters = ['key', 'ttl', 'owner', 'wait'];
-/** The parameter that selects each kind of POST, and the options of that kind. */
+/**
+ * For each kind of POST request: the query parameter that selects it, and the other parameters that it
+ * accepts.
+ */
 const postOptions = {
   increment: ['min', 'max', 'ttl'],
   renew: [],
@@ -55,7 +61,10 @@ const contentTypeLengthMax = 255;
 const noValue = new Uint8Array(0);
 const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+[ \t]*(?:;[\x20-\x7e\t]*)?$/;
 
-/** Returns the command of a request. The value of a put or enqueue is empty. Throws {@link KvorumError}. */
+/**
+ * Parses the head of a single-key request into a command. The value of a put or enqueue is left empty,
+ * because the body has not been read yet. Throws {@link KvorumError} if the request is invalid.
+ */
 export function parseKeyCommand(head: RequestHead, { path, query }: SplitTarget, limits: Limits): KeyCommand {
   const { method } = head;
   if (method === 'POST') return parsePost(head, path, parseQuery(query, postParameters), limits);
@@ -228,7 +237,10 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   };
 }
 
-/** Rejects parameters that are valid for the method, but do not apply together with `selector`. */
+/**
+ * Throws if the request has a query parameter that is valid for its HTTP method but cannot be combined with
+ * the parameter `selector`.
+ */
 function rejectOthers(parameters: Parameters, selector: string, options: readonly string[]): void {
   const other = [...parameters.keys()].find((name) => !['key', selector, ...options].includes(name));
   if (other !== undefined) throw malformedQuery(`${other} cannot be combined with ${selector}`);

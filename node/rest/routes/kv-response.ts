@@ -26,7 +26,7 @@ const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   idempotencyConflict: 'idempotency-key-reused',
 };
 
-/** Explains the failed preconditions that a request does not state explicitly. */
+/** Error messages for implicit preconditions that failed, such as a missing owner key, by cause. */
 export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
   noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',
   nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
@@ -36,7 +36,10 @@ export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed[
 export const lockLostMessage =
   'An earlier attempt with this Idempotency-Key acquired the lock, but the key has expired or changed since.';
 
-/** Values are untrusted: browsers must not sniff their type, run them in this origin or share them. */
+/**
+ * Response headers sent with every stored value. Values are untrusted, so browsers must not sniff their type,
+ * execute them in this origin or expose them to other origins.
+ */
 const valueFields =
   'X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n' +
   'Cross-Origin-Resource-Policy: same-origin\r\nCache-Control: no-cache\r\n';
@@ -54,7 +57,7 @@ function tagHeaders(version: Version | null): string[] {
   return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
 }
 
-/** Adds the `Kvorum-Waited-Seconds` header to the response to a request that could wait. */
+/** Adds the `Kvorum-Waited-Seconds` header, which tells the client how long its blocking request waited. */
 export function withWaitedHeader(response: HttpResponse, waitedMs: number | undefined): HttpResponse {
   if (waitedMs !== undefined)
     response.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
@@ -115,7 +118,10 @@ export function appliedWriteResponse(key: Uint8Array, result: AppliedWrite, enco
   };
 }
 
-/** The response contains the version of the deletion, which a later read can pass as `minVersion`. */
+/**
+ * Formats the response to an applied delete. It contains the version of the deletion, which a later read can
+ * pass as `minVersion`.
+ */
 function deleted(result: AppliedWrite): HttpResponse {
   const headers = ['Kvorum-Version', formatVersion(result.version)];
   if (result.replayed) headers.push('Idempotency-Replayed', 'true');

@@ -95,7 +95,10 @@ const pageOnlyParameters = new Set(['after', 'limit', 'reverse', 'delimiter', 'v
 
 type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
 
-/** Narrows the range to continue after the previous page's last row, which may be a common prefix. */
+/**
+ * Narrows a listing's key range so that it continues after `after`: the last key, or the last common prefix,
+ * of the previous page.
+ */
 function afterRow(query: Page, after: Uint8Array | null): Page {
   if (after === null) return query;
   const { range, prefix, delimiter, isReverse } = query;

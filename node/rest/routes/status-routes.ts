@@ -55,7 +55,10 @@ export interface StatusAppOptions {
 }
 
 const explainPrefix = '/v1/explain/';
-/** Has no route parameter, because Express would decode it, and keys must be decoded in only one place. */
+/**
+ * Matches the paths of `/v1/explain`. The key is not captured as a route parameter, because Express would
+ * decode it, and keys must be decoded in only one place.
+ */
 const explainPath = /^\/v1\/explain(?:\/|$)/;
 const activityPath = '/v1/activity';
 const paths = [

@@ -1,4 +1,7 @@
-/** `/v1/txn`: atomic operations on keys of one `{tag}`. */
+/**
+ * `/v1/txn`: transactions, which atomically read and write keys that share a hash tag (the `{tag}` part of a
+ * key).
+ */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import type { KvService } from '../../service/kv-service.js';
@@ -35,7 +38,10 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
     return new KvorumError('body-too-large', text);
   }
 
-  /** Returns an empty transaction, so that the client is authenticated before the body is read. */
+  /**
+   * Validates the request head and returns an empty transaction as a placeholder, so that the client can be
+   * authenticated before the body is read.
+   */
   accept(head: RequestHead, { query }: SplitTarget): TransactionCommand {
     parseQuery(query, []);
     rejectConditions(head);
@@ -94,7 +100,7 @@ const write = operationUnion([
 ]);
 
 const isEmpty = { maxItems: 0 };
-/** A list may be null, which is how Go serializes an empty slice. */
+/** Schema of a transaction request body. Each list may be null, which is how Go serializes an empty slice. */
 export const transactionSchema = strictRow(
   {
     if: boundedArray(condition, transactionItemsMax).nullish(),
@@ -106,7 +112,7 @@ export const transactionSchema = strictRow(
   'Specifies at least one key. Different keys must have the same {tag}, and `do` writes each at most once.',
 );
 
-/** Returns the command that a body describes. Throws `KvorumError`. */
+/** Parses the body of a transaction request into a command. Throws `KvorumError` if it is invalid. */
 function parseTransaction(body: Uint8Array, idempotencyKey: string, limits: Limits): TransactionCommand {
   const parts = validate(transactionSchema, parseJson(body), 'the body');
   return {

@@ -73,7 +73,10 @@ function keyRejectionResponse(failure: TransactionFailure): HttpResponse {
   return { ...response, headers: [...response.headers, 'ETag', `"${formatVersion(version)}"`] };
 }
 
-/** Returns the header that marks the response to a retry, or no header. */
+/**
+ * Returns the header that tells the client that a retry received the stored result of an earlier attempt.
+ * Returns no header for other results.
+ */
 export function replayedHeaders(result: { type: string; replayed?: boolean }): readonly string[] {
   return result.replayed === true ? ['Idempotency-Replayed', 'true'] : [];
 }

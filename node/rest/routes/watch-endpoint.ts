@@ -21,7 +21,7 @@ const startTimeoutTicks = 6;
 
 export class WatchEndpoint implements Endpoint<WatchCommand> {
   readonly bodyBytesMax = 0;
-  /** The open streams, each with the tick at which it started. */
+  /** The open watch streams, each mapped to the number of the timer tick at which it started. */
   private readonly streams = new Map<WatchStream, number>();
   private ticks = 0;
   private timer: NodeJS.Timeout | null = null;
@@ -77,11 +77,17 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
 }
 
 const parameters = ['key', 'prefix', 'values', 'initial', 'since', 'wait'];
-/** Maximum keys and prefixes per stream. Multiplexing matters because browsers open only six connections. */
+/**
+ * Maximum number of keys and prefixes that one stream can watch. Several are allowed because browsers open
+ * only six connections per host.
+ */
 const watchedMax = 64;
 
 /**
- * @param lastEventId - Takes precedence over `since`, because an `EventSource` reconnects with its original URL.
+ * Parses the query of a watch request.
+ *
+ * @param lastEventId - The `Last-Event-ID` header. It takes precedence over `since`, because an `EventSource`
+ *   reconnects with its original URL.
  * @throws KvorumError if the query is malformed.
  */
 function parseWatch(query: string, lastEventId: string | null): WatchCommand {

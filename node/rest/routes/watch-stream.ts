@@ -25,11 +25,14 @@ export interface WatchStreamOptions {
   /** Creates the watch whose events go to `sink`. */
   watch: (sink: ChangeSink) => ChangeStream;
   respond: Respond;
-  /** Called once. */
+  /** Called once, when the stream has closed. */
   closed: (stream: WatchStream) => void;
 }
 
-/** The reconnection delay is randomized, so that the clients of a lost worker do not return all at once. */
+/**
+ * Range of the reconnection delay that is sent to clients, in milliseconds. It is randomized so that the
+ * clients of a failed worker do not all reconnect at once.
+ */
 const reconnectMs = { min: 500, spread: 2_500 };
 const keepalive = Buffer.from(':\n\n');
 const headers = [
@@ -40,7 +43,7 @@ const headers = [
 
 export class WatchStream implements ChangeSink, ResponseBodySource {
   readonly isEndless = true;
-  /** False if the socket's buffer is full. */
+  /** Whether more events can be written; false while the socket's buffer is full. */
   isWritable = true;
   private readonly watch: ChangeStream;
   private output: ResponseBodySink | null = null;
@@ -103,13 +106,19 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
     this.watch.resume();
   }
 
-  /** The client has disconnected, or the worker is shutting down. */
+  /**
+   * Sends the final cursor and closes the stream. Called when the client has disconnected or the worker is
+   * shutting down.
+   */
   stopped(): void {
     this.sendCursor(true);
     this.close();
   }
 
-  /** Fails the request unless its response has begun. */
+  /**
+   * Handles the startup timeout: fails the watch request as unavailable, unless the response has already
+   * begun.
+   */
   timeOutStart(): void {
     if (!this.hasResponded) this.failed('unavailable', null);
   }
@@ -118,7 +127,10 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
     this.output?.write(keepalive);
   }
 
-  /** Updates the client's last event ID, if changes were sent since the last update or if `isForced`. */
+  /**
+   * Sends the current watch cursor as the event ID, from which the client resumes after a reconnect. Unless
+   * `isForced`, it is sent only if changes were delivered since the previous cursor.
+   */
   sendCursor(isForced: boolean): void {
     const cursor = isForced || this.hasChangesSinceCursor ? this.watch.cursor() : null;
     if (cursor === null) return;
@@ -150,7 +162,10 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   }
 }
 
-/** An event that has only an ID updates `Last-Event-ID` and is not dispatched to the application. */
+/**
+ * Formats a server-sent event that has only an ID. It updates the client's `Last-Event-ID` and is not
+ * dispatched to the application.
+ */
 function idLine(cursor: string): Buffer {
   return Buffer.from(`id: ${cursor}\n\n`);
 }
@@ -164,7 +179,10 @@ function changeRow(change: Change, hasValue: boolean): object {
   return { ...first, ...valueFields(value), ...contentTypeField(contentType), version: last };
 }
 
-/** Returns the error response of a stream that has not begun, or of a long poll. */
+/**
+ * Returns the error response for a failed watch: either a long poll, or a stream that has not sent any event
+ * yet.
+ */
 function watchFailureResponse(reason: 'historyGone' | 'unavailable'): HttpResponse {
   return reason === 'unavailable'
     ? problemResponse(

@@ -205,7 +205,10 @@ export class BodyReader {
     return this.body?.push(bytes) ?? 0;
   }
 
-  /** Returns the body, or null if it is incomplete. Its memory stays reserved until `release`. */
+  /**
+   * Returns the request body, or null if it has not been fully received. Its memory counts against the budget
+   * until `release` is called.
+   */
   take(): Uint8Array | null {
     if (this.body?.isComplete !== true) return null;
     const value = this.body.value();

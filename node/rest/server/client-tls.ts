@@ -35,7 +35,7 @@ export class ClientTls {
   private readonly keyContext: SecureContext | null;
 
   constructor(
-    /** May be changed at any time. */
+    /** The TLS mode of the client port. It may be changed at runtime. */
     public mode: TlsMode,
     private readonly certificate: Pick<ServerCertificate, 'context' | 'expiresAt'> | null,
     private readonly keys: Pick<ClusterKeys, 'secretOf'> | null,
@@ -78,7 +78,8 @@ export class ClientTls {
   }
 
   /**
-   * Returns and clears the addresses of plaintext clients, which administrators need before requiring TLS.
+   * Returns and clears the recorded addresses of clients that connected without TLS. Administrators use them
+   * to find such clients before making TLS mandatory.
    */
   takePlaintextAddresses(): string[] {
     const taken = [...this.addresses];

@@ -89,7 +89,10 @@ export class Connection {
     return this.deadline;
   }
 
-  /** Closes the connection after the current response; with `closeIdle`, immediately if there is none. */
+  /**
+   * Closes the connection after the current response. If no request is in progress and `closeIdle` is set,
+   * closes it immediately.
+   */
   finish({ closeIdle }: { closeIdle: boolean }): void {
     this.keepAlive = false;
     if (this.isIdle && closeIdle) this.close();
@@ -114,7 +117,10 @@ export class Connection {
     this.stream?.stop();
   }
 
-  /** Enforces the current deadline. Timeouts are only as precise as the interval between calls. */
+  /**
+   * Applies the timeout of the connection's current state if it has expired. The server calls this
+   * periodically, so timeouts are only as precise as that interval.
+   */
   sweep(now: number): void {
     if (now < this.deadline) return;
     if (this.isIdle) this.close();
@@ -159,7 +165,10 @@ export class Connection {
     this.context.closed(this);
   };
 
-  /** Handles a write timeout. A reset also frees the unsent data that the kernel holds. */
+  /**
+   * Resets the connection when the client has stopped reading. Unlike a normal close, a TCP reset also frees
+   * the unsent data in the kernel.
+   */
   private readonly onWriteTimeout = (): void => {
     this.socket.resetAndDestroy();
   };
@@ -296,7 +305,10 @@ export class Connection {
     this.request.perform(route, body, (response) => this.send(response));
   }
 
-  /** Sends an error and closes the connection, for when further input cannot be parsed or waited for. */
+  /**
+   * Sends an error response and closes the connection. Used when the rest of the input is unparsable or
+   * cannot be waited for.
+   */
   private rejectAndClose(error: KvorumError): void {
     this.keepAlive = false;
     this.send(this.request.rejectionResponse(error));
@@ -333,7 +345,10 @@ export class Connection {
     return new KvorumError('overloaded', 'This worker has too many open streams.');
   }
 
-  /** Continues after a response. `isFlushed` is false if the socket signaled backpressure. */
+  /**
+   * Moves on to the next request, or closes the connection, after a response has been written. `isFlushed` is
+   * false if the socket signaled backpressure.
+   */
   private afterResponse(close: boolean, isFlushed: boolean): void {
     if (close) {
       this.close();
@@ -402,5 +417,5 @@ export class Connection {
   }
 }
 
-/** Socket errors need no handling, because a `close` event follows. */
+/** A no-op listener for socket errors. They need no handling, because a `close` event always follows. */
 const ignoreError = (): void => undefined;

@@ -41,7 +41,10 @@ export class CurrentRequest implements AuthContext, Caller {
   /** Authentication cache that persists across the connection's requests. */
   readonly authCache: AuthenticationCache = { authorization: null, client: null };
   client: AuthenticatedClient | null = null;
-  /** Read when the connection opens, because a closed socket has no remote address. */
+  /**
+   * The client's remote address. It is saved when the connection opens, because a closed socket no longer
+   * reports it.
+   */
   readonly address: string;
   isLocal = false;
   /** Whether the connection uses a loopback address. */
@@ -53,7 +56,7 @@ export class CurrentRequest implements AuthContext, Caller {
   private apiRequest: ApiRequest | null = null;
   /** Pending verification of a new token, which must finish before the request is executed. */
   private verification: Promise<void> | null = null;
-  /** The request was passed to `KvService.execute`, which audits it. */
+  /** Whether the request was passed to `KvService.execute`, which then writes its audit record. */
   private isExecuted = false;
   /** Completes a pending long poll immediately. Null if the request is not waiting. */
   endWaiting: (() => void) | null = null;
@@ -215,7 +218,10 @@ export class CurrentRequest implements AuthContext, Caller {
     return response;
   }
 
-  /** Audits a request that was authorized but not executed as a command: a stream, or an aborted upload. */
+  /**
+   * Writes the audit record of an authorized request that did not go through `KvService.execute`, such as a
+   * streamed response or an aborted upload.
+   */
   record(response: HttpResponse): void {
     if (this.apiRequest !== null && !this.isExecuted)
       this.context.service.record(this, this.apiRequest, response);

@@ -17,8 +17,9 @@ export interface HttpLimits {
   bodyMs: number;
   bodyBytesPerSecondMin: number;
   /**
-   * Keep-alive timeout between requests. It exceeds that of common clients (Go 90 s, curl 118 s) so that the
-   * client closes first, because the server cannot know whether a request is in transit.
+   * Keep-alive timeout between requests. It is longer than that of common clients (Go 90 s, curl 118 s), so
+   * that the client closes an idle connection first. If the server closed it, a request could already be in
+   * transit.
    */
   idleMs: number;
   /** Timeout for a client to read more of a response. Any progress restarts it. */

@@ -17,11 +17,11 @@ export interface RequestHead {
   ifMatch: string | null;
   ifNoneMatch: string | null;
   idempotencyKey: string | null;
-  /** Sent by an `EventSource` when it reconnects. */
+  /** The `Last-Event-ID` header, which an `EventSource` sends when it reconnects. */
   lastEventId: string | null;
-  /** Empty if the header is repeated, in which case it is ignored rather than rejected. */
+  /** The W3C `traceparent` header. A repeated header is not an error; it yields an empty string. */
   traceparent: string | null;
-  /** Empty if the header is repeated. */
+  /** The `X-Request-Id` header; an empty string if it is repeated. */
   requestId: string | null;
   expect: string | null;
   host: string | null;

@@ -8,7 +8,10 @@ import type { ResponseBodySink, ResponseBodySource } from '../../../platform/htt
 
 const lastChunk = '0\r\n\r\n';
 const lineEnd = Buffer.from('\r\n');
-/** Maximum chunk size that is copied into one buffer. Above it, writing three pieces is cheaper. */
+/**
+ * Maximum size of a chunk that is copied into one buffer together with its chunked-encoding framing. For
+ * larger chunks, separate writes are cheaper.
+ */
 const copiedBytesMax = 16 * 1024;
 
 /**
@@ -83,7 +86,10 @@ export class ResponseStream implements ResponseBodySink {
     if (this.isOpen) this.source.drained();
   }
 
-  /** Stops the response early. An endless stream ends normally; a finite one fails as a transfer error. */
+  /**
+   * Stops a streamed response early. An endless one, such as a watch, ends normally. A finite one, such as an
+   * export, is aborted so that the client sees that it is incomplete.
+   */
   stop(): void {
     if (!this.isOpen) return;
     if (!this.isEndless) return this.abort();
@@ -91,7 +97,7 @@ export class ResponseStream implements ResponseBodySink {
     this.end();
   }
 
-  /** Stops the source after the client has disconnected. */
+  /** Stops the producer of the response body after the client has disconnected. */
   abandon(): void {
     this.context.streams.remove(this);
     if (!this.isOpen) return;
@@ -101,7 +107,8 @@ export class ResponseStream implements ResponseBodySink {
 }
 
 /**
- * Counts watch and response streams. They have a separate limit and are never evicted for other connections.
+ * Limits the number of open watch and response streams. They do not count toward the connection limit, and
+ * are never closed to make room for other connections.
  */
 export class StreamLimiter {
   private readonly open = new Set<object>();

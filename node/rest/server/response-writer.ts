@@ -1,4 +1,7 @@
-/** Serializes HTTP responses, and limits those that are buffered. Small responses need one system call. */
+/**
+ * Serializes HTTP responses, and limits the memory used by responses that clients have not read yet. A small
+ * response is written with one system call.
+ */
 import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
@@ -23,7 +26,10 @@ export class ResponseWriter {
   private dateAt = -Infinity;
   private readonly keepAliveField: string;
 
-  /** Advertises a keep-alive timeout below `idleMs`, so that clients do not send on a closing connection. */
+  /**
+   * The keep-alive timeout advertised to clients is shorter than the real one, `idleMs`, so that they do not
+   * send a request while the server closes the connection.
+   */
   constructor(
     private readonly clock: Clock,
     idleMs: number,
@@ -69,7 +75,10 @@ export class ResponseWriter {
   }
 }
 
-/** Responses up to this size are always sent, because the connection limit bounds their total. */
+/**
+ * Size up to which a response is exempt from the limit on buffered responses. The connection limit already
+ * bounds the total size of such responses.
+ */
 const smallBytes = 16 * 1024;
 const droppedResponse =
   'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
@@ -82,10 +91,10 @@ export class ResponseBacklog {
   constructor(private readonly bytesMax: number) {}
 
   /**
-   * Returns the response, or an error if the response buffers are full.
+   * Returns `response`, or an error response instead if too much response data is already buffered.
    *
-   * @param request - The request that was performed. Claims, transactions and batches can both write and
-   * have a large response, so their error must not state that nothing was applied.
+   * @param request - The request that was executed. Job claims, transactions and batches can both write and
+   *   have a large response, so their error must not state that nothing was applied.
    */
   admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
     const bodyBytes = response.body.length;
@@ -97,7 +106,10 @@ export class ResponseBacklog {
     );
   }
 
-  /** Charges a socket's buffered bytes to the limit until they are flushed or the socket closes. */
+  /**
+   * Counts a socket's unsent bytes against the limit on buffered responses, until they are flushed or the
+   * socket closes.
+   */
   hold(socket: Socket): void {
     const held = socket.writableLength;
     if (held === 0) return;

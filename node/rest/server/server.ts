@@ -46,11 +46,17 @@ export interface HttpServerOptions {
 }
 
 const sweepMs = 250;
-/** Connections accepted beyond the limit, to return an `overloaded` error or to serve non-data routes. */
+/**
+ * Number of connections that are accepted beyond the connection limit. They can only receive an `overloaded`
+ * error or use non-data routes.
+ */
 const spareConnections = 256;
 /** At shutdown, the listener closes once no client has connected for this long. */
 const quietMs = 50;
-/** At shutdown, the maximum time to wait for such a pause, and then for requests on idle connections. */
+/**
+ * Time limit for each of two shutdown steps, in milliseconds: waiting for a pause in new connections, and
+ * waiting for a last request on idle connections.
+ */
 const graceMsMax = 500;
 
 export class HttpServer {
@@ -137,8 +143,8 @@ export class HttpServer {
   }
 
   /**
-   * Closes the listener when its accept queue is empty, because the kernel resets the connections in that
-   * queue. Responses omit `Connection: close` meanwhile, so that keep-alive clients stop reconnecting.
+   * Stops listening once no connections are waiting to be accepted, because the kernel would reset those.
+   * Until then, responses omit `Connection: close`, so that keep-alive clients do not open new connections.
    */
   private async stopListening(limitMs: number): Promise<void> {
     const deadline = this.options.clock.now() + limitMs;

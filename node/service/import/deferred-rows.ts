@@ -1,15 +1,21 @@
-/** Holds the dependent rows of an import whose owner has not been stored yet. */
+/**
+ * Holds back imported rows that depend on an owner key (a key with which they are deleted) until that owner
+ * key has been stored.
+ */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { ownerOfRow, type ImportRow } from './import-row.js';
 
 const bytesMax = 32 * 1024 * 1024;
-/** The approximate memory of a row, in addition to its key and value. */
+/** Approximate number of bytes that a row occupies in memory, in addition to its key and value. */
 const rowOverheadBytes = 500;
 
 export class DeferredRows {
-  /** The rows that did not fit. */
+  /**
+   * The count and first line number of the rows that could not be held because of the memory limit; null if
+   * there are none.
+   */
   overflow: { count: number; firstLine: number } | null = null;
-  /** By key text. */
+  /** The rows that are waiting for their owner key, indexed by their own key as a string. */
   private readonly rows = new Map<string, { row: ImportRow; owner: string; bytes: number }>();
   private bytes = 0;
 
@@ -26,9 +32,10 @@ export class DeferredRows {
   }
 
   /**
-   * Removes the rows that are affected by a write of some keys.
+   * Removes the held rows that no longer need to wait now that the keys in `written` have been stored.
    *
-   * @returns The rows whose owner is among the keys, and the number of rows that are superseded.
+   * @returns The rows whose owner key was written, and the number of rows that were dropped because their own
+   *   key was written.
    */
   release(written: ReadonlySet<string>): { released: ImportRow[]; superseded: number } {
     const released: ImportRow[] = [];
@@ -42,7 +49,7 @@ export class DeferredRows {
     return { released, superseded: before - this.rows.size - released.length };
   }
 
-  /** The rows that are still held, in file order. */
+  /** The rows that are still waiting for their owner key, in file order. */
   get remaining(): ImportRow[] {
     return [...this.rows.values()].map(({ row }) => row).sort((one, other) => one.line - other.line);
   }

@@ -17,11 +17,14 @@ import { RowWriter, type RowWriterOptions } from './row-writer.js';
 import { decodeKey } from '../json-fields.js';
 
 export interface ImportSettings extends Pick<RowWriterOptions, 'onConflict' | 'isDryRun'> {
-  /** Accepts a file without a trailer. */
+  /** Whether to accept a file that lacks the trailer line with which a complete export ends. */
   isPartial: boolean;
-  /** Lists the rows whose owner is missing in the result, instead of failing. */
+  /** If true, rows whose owner key does not exist are listed in the result instead of failing the import. */
   reportsMissingOwners: boolean;
-  /** Identifies the import. A row is applied at most once per key, line number and content. */
+  /**
+   * Identifies the import across retries. A row with the same idempotency key, line number and content is
+   * applied at most once.
+   */
   idempotencyKey: string;
   /** Resolves when the next rows may be written. */
   throttle: () => Promise<void>;
@@ -38,7 +41,7 @@ interface ImportOptions extends ImportSettings, RowWriterOptions {
 export interface RowRequest {
   type: 'row';
   write: Write;
-  /** The row is only compared, as in a dry run. */
+  /** Whether the row is only compared with the stored value and not written, as in a dry run. */
   isRead: boolean;
 }
 
@@ -51,11 +54,11 @@ export interface ImportResult {
   stored: number;
   counts: RowWriter['counts'];
   samples: RowWriter['samples'];
-  /** The dependent rows that were skipped because their owner is missing. */
+  /** Line numbers of the rows that were skipped because their owner key does not exist. */
   ownerMissingLines: number[];
 }
 
-/** A failed import. Its detail states which rows were stored. */
+/** The error of a failed import. Its `detail` text states which rows were stored before the failure. */
 export class ImportError extends KvorumError {
   constructor(
     code: ErrorCode,
@@ -66,9 +69,9 @@ export class ImportError extends KvorumError {
   }
 }
 
-/** Rows that are parsed, authorized and written together. */
+/** Maximum number of rows that are parsed, authorized and written as one batch. */
 const windowRowsMax = 1_000;
-/** Rows that are written before throttling starts, so that small imports are never delayed. */
+/** Number of rows that are written before throttling starts, so that small imports are never delayed. */
 const unthrottledRows = 4_000;
 const trailerFields = ['end', 'rows', 'omitted'];
 
@@ -77,13 +80,16 @@ export class ImportFile {
   private readonly deferred = new DeferredRows();
   /** The validated rows of the current chunk. They are kept as text, which needs far less memory. */
   private chunk: { line: number; text: string }[] = [];
-  /** The last line of each key in the current chunk. */
+  /** For each key in the current chunk of the file, the number of the last line that contains it. */
   private lastLines = new Map<string, number>();
   private chunkBytes = 0;
   private lines = 0;
   private rows = 0;
   private isComplete = false;
-  /** The last line that has been processed, and the last one whose write has started. */
+  /**
+   * The number of the last line that has been processed. The next field is the last line whose write has
+   * started.
+   */
   private processedLine = 0;
   private startedLine = 0;
   private processedRows = 0;
@@ -215,7 +221,10 @@ export class ImportFile {
     }
   }
 
-  /** Stores the chunk in windows of distinct keys, so that the rows of one key are applied in order. */
+  /**
+   * Stores the current chunk of the file in batches. No batch contains a key twice, so rows with the same key
+   * are applied in file order.
+   */
   private async storeChunk({ isLast }: { isLast: boolean }): Promise<void> {
     const { chunk, lastLines } = this;
     [this.chunk, this.chunkBytes, this.lastLines] = [[], 0, new Map<string, number>()];

@@ -11,19 +11,25 @@ import { checkExpiringKey, checkPut, ttlSecondsMax, type Put, type Write } from 
 
 export interface ImportRow {
   write: Write;
-  /** The wall-clock time in milliseconds from which the row is skipped as expired; Infinity for never. */
+  /** Expiry time of the row in Unix milliseconds, after which it is skipped; Infinity if it never expires. */
   expiresAtMs: number;
   /** The line number in the file; 0 if there is no file. */
   line: number;
-  /** Makes a retry of the row's write safe. Unused if the row is compared first. */
+  /**
+   * The idempotency key that makes retrying the row's write safe. Unused if the row is compared with the
+   * stored value before it is written.
+   */
   idempotencyKey: string;
-  /** A later row may write the same key. */
+  /** Whether a later row of the same import may write the same key. */
   mayBeOverwritten?: boolean;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** `version` is informational: the importing cluster assigns its own. */
+/**
+ * Fields that every import row may have. `version` is ignored, because the importing cluster assigns its own
+ * versions.
+ */
 const commonShape = { version: z.string().optional(), deleted: z.boolean().optional() };
 const timestamp = z.iso
   .datetime({ offset: true, error: 'must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z' })
@@ -72,14 +78,14 @@ function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string):
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;
 }
 
-/** Returns the owner that a row names; null if it has none. */
+/** Returns the owner key of a row (the key with which it is deleted), or null if it has none. */
 export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
   return write.type === 'put' && write.expiry?.type === 'owner' ? write.expiry.owner : null;
 }
 
 /**
- * Describes why {@link parseImportRow} rejected a row, and identifies its key. The text does not state whether
- * anything was applied, because earlier rows may have been.
+ * Returns a message that names a row's key and explains why {@link parseImportRow} rejected the row. The
+ * message does not claim that nothing was applied, because earlier rows may have been stored.
  */
 export function describeRowError({ key }: Fields, error: KvorumError): string {
   const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');

@@ -9,7 +9,10 @@ export class NdjsonLines {
 
   constructor(private readonly lineBytesMax: number) {}
 
-  /** Returns the lines that end in a piece, without newlines. `isTooLong` refers to the line after them. */
+  /**
+   * Consumes the next bytes of the stream, and returns the lines that they complete, without newlines.
+   * `isTooLong` means that the following line exceeds the length limit.
+   */
   push(piece: Uint8Array): { lines: Buffer[]; isTooLong: boolean } {
     const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.length);
     const lines: Buffer[] = [];

@@ -28,11 +28,13 @@ import { matchesVersionList } from '../versions.js';
 import { decodeKey } from '../json-fields.js';
 
 /**
- * - `written`: stored without a comparison.
+ * The outcome of importing one row:
+ *
+ * - `written`: stored without a comparison with the current value.
  * - `created`, `replaced`: stored after a comparison.
  * - `unchanged`: the key already has the value.
  * - `skipped`: the key has another value, which is kept.
- * - `conflict`: the row's own condition does not hold.
+ * - `conflict`: the row's own condition is not met.
  * - `expired`: the row's expiry time has passed.
  */
 export type RowOutcome =
@@ -43,8 +45,9 @@ export interface RowWriterOptions {
   clock: Clock;
   limits: Limits;
   /**
-   * Compares each row with the current value, and writes it only if the key has not changed since. `skip` writes
-   * only absent keys. Null writes every row without a comparison.
+   * How existing keys are treated. `skip` writes only absent keys. `overwrite` replaces a different value,
+   * provided that the key has not changed since it was compared. Null writes every row without reading the
+   * key first.
    */
   onConflict: 'skip' | 'overwrite' | null;
   /** Counts the outcomes without writing. Requires `onConflict`. */
@@ -53,18 +56,24 @@ export interface RowWriterOptions {
 
 interface PendingRow {
   row: ImportRow;
-  /** The outcome of an earlier attempt that may have been applied. */
+  /**
+   * The outcome that this row would have if an earlier write with an unknown result was applied; null if
+   * there was no such write.
+   */
   uncertain: RowOutcome | null;
 }
 
 interface PlannedWrite {
   pending: PendingRow;
   write: Write;
-  /** If the write is applied. */
+  /** The outcome to count for the row if the write is applied. */
   outcome: RowOutcome;
 }
 
-/** The rows of one attempt that are not settled. */
+/**
+ * The rows that one attempt to write a batch left unwritten, because they failed or their owner key is
+ * missing.
+ */
 interface Attempt {
   failed: PendingRow[];
   /** The reason for the first failure. */
@@ -76,8 +85,9 @@ const retryForMs = 20_000;
 const retryPauseMs = 250;
 const samplesMax = 10;
 /**
- * Dependent keys share a partition, and the primary loads the owner for each. This limit keeps one event loop
- * iteration short enough for the primary to respond to heartbeats.
+ * Maximum number of concurrent writes of keys that have an owner key. They go to the same partition, whose
+ * primary loads the owner for each. The limit keeps each event loop iteration short enough for the primary to
+ * respond to heartbeats.
  */
 const concurrentDependentsMax = 32;
 
@@ -91,9 +101,12 @@ export class RowWriter {
     conflict: 0,
     expired: 0,
   };
-  /** The first keys of each outcome that indicates a difference. */
+  /**
+   * Example keys for the report: the first few for each outcome in which the row differed from the stored
+   * data.
+   */
   readonly samples = { created: [] as string[], replaced: [] as string[], skipped: [] as string[] };
-  /** The number of rows that may have been stored when {@link write} gave up. */
+  /** Number of rows whose write had an unknown result when {@link write} stopped retrying. */
   uncertain = 0;
 
   constructor(readonly options: RowWriterOptions) {}
@@ -105,10 +118,10 @@ export class RowWriter {
   }
 
   /**
-   * Writes rows that have distinct keys. Dependent keys are written last.
+   * Writes a batch of rows with distinct keys. Rows that have an owner key are written last.
    *
-   * @returns The rows that were not written because their owner is missing or cannot own them.
-   * @throws KvorumError `import-interrupted` if a row fails for 20 seconds.
+   * @returns The rows that were not written because their owner key does not exist or cannot be an owner.
+   * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds.
    */
   async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
     await this.settle(rows.filter((row) => ownerOfRow(row) === null));
@@ -209,7 +222,10 @@ export class RowWriter {
   }
 }
 
-/** Returns a row to send after its owner. If the failure was remembered, that requires a new idempotency key. */
+/**
+ * Prepares a row for being sent again after its owner key has been stored. If the first failure was recorded
+ * under the row's idempotency key, the row gets a new one.
+ */
 function forResend(row: ImportRow): ImportRow {
   if (row.mayBeOverwritten !== true) return row;
   const hash = createHash('sha256').update(row.idempotencyKey).digest('base64url');
@@ -237,12 +253,17 @@ function fail(attempt: Attempt, pending: PendingRow, reason: string): void {
 }
 
 type Comparison =
-  /** `write` is conditional on the version that was compared. */
+  /**
+   * The comparison succeeded. Any resulting `write` applies only if the key still has the compared version.
+   */
   | { outcome: 'created' | 'replaced' | 'unchanged' | 'skipped'; write: Put | null }
   /** The key could not be read. */
   | { detail: string };
 
-/** Compares the value and the content type, and with `overwrite` also the kind of expiry. */
+/**
+ * Compares an imported row with the key's current value and content type. In `overwrite` mode, also compares
+ * the kind of expiry.
+ */
 function compareWithCurrentValue(
   store: Pick<KvBackend, 'read' | 'write'>,
   put: Put,
@@ -275,7 +296,10 @@ function compareWithCurrentValue(
   });
 }
 
-/** Any two TTLs count as equal: their times never match exactly, and a renewal must not be reverted. */
+/**
+ * Returns whether an imported row and the stored key expire in the same way. Any two TTLs count as equal,
+ * because their times never match exactly and an import must not undo a TTL renewal.
+ */
 function hasSameExpiry({ expiry }: Put, deadline: ExpiryRecord | null): boolean {
   if (expiry === null || deadline === null) return expiry === null && deadline === null;
   return deadline.owner === (expiry.type === 'owner' ? toKeyString(expiry.owner) : undefined);

@@ -11,7 +11,7 @@ import { renew, type RenewCommand } from './renew.js';
 import { notApplied } from '../../../core/replication/primary/admission.js';
 
 export const batchItemsMax = 1_000;
-/** Limits the request body, and the total size of the returned values. */
+/** Maximum size in bytes of a batch's request body, and also of all the values in its response. */
 export const batchBytesMax = 8 * 1024 * 1024;
 
 export type BatchItem = GetCommand | PutCommand | DeleteCommand | RenewCommand;
@@ -21,12 +21,15 @@ export interface BatchCommand {
   items: readonly BatchItem[];
 }
 
-/** `responseFull`: the value was omitted, because other values already fill the response. */
+/**
+ * The result of one operation in a batch. `responseFull` means that a value was omitted because the response
+ * had reached its size limit.
+ */
 export type BatchItemResult = GetResult | PutResult | { type: 'responseFull' };
 
 export interface BatchResult {
   type: 'completed';
-  /** In the order of the items. */
+  /** One result per operation, in the order of the request. */
   results: BatchItemResult[];
 }
 
@@ -72,8 +75,9 @@ export const batch: Operation<BatchCommand, BatchResult> = {
 };
 
 /**
- * Returns a function that runs one item. With an idempotency key, a retry skips the writes that were applied, so
- * it must not apply an earlier write of the same key after them.
+ * Returns a function that runs one operation of a batch. A retried batch with an idempotency key skips the
+ * writes that were already applied, so the function ensures that an earlier write of the same key is not
+ * applied after them.
  */
 function itemRunner(items: readonly BatchItem[], caller: Caller, context: OperationContext) {
   const lastWrites = new Map<string, BatchItem>();

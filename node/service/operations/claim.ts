@@ -19,19 +19,25 @@ import { release } from './release.js';
 export interface ClaimCommand {
   type: 'claim';
   queue: Uint8Array;
-  /** The duration of the claim. */
+  /** How long the job stays reserved for the claiming client, in milliseconds. */
   ttlMs: number;
   /** How long to wait if no job is available. */
   waitMs: number;
   policy: RetryPolicy;
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 
-/** `attempt` is undefined if the primary runs release 0.2.0, which does not count deliveries. */
+/**
+ * A successfully claimed job. `attempt` counts its deliveries, and is undefined if the primary runs release
+ * 0.2.0, which does not count them.
+ */
 type Claimed = AppliedWrite & { job: TransactionRow; attempt: number | undefined };
 
-/** `claimLost`: an earlier attempt of this request claimed a job, and that claim has ended. */
+/**
+ * The outcome of trying to claim a job. `claimLost` means that this request is a retry, and the job claim
+ * that it obtained earlier has since ended.
+ */
 type Outcome = Claimed | { type: 'empty' } | { type: 'claimLost' } | TransactionFailure;
 
 export type ClaimResult = WaitResult<Outcome>;
@@ -109,7 +115,10 @@ function attemptClaim(
   );
 }
 
-/** Renews a replayed claim and reads its job. The stored result alone could report a claim that has expired. */
+/**
+ * Handles a retried request that had already claimed a job: renews the claim and reads the job again.
+ * Returning only the stored result could report a claim that has expired.
+ */
 function renewReplayed(
   first: Claimed,
   ttlMs: number,

@@ -1,8 +1,9 @@
 /**
- * Deletes the keys in a range, page by page. Each key is deleted only in the version that was listed, so a
- * concurrent write is not lost.
+ * Deletes the keys in a range, page by page. Each key is deleted only if it still has the version that was
+ * listed, so a concurrent write is not lost.
  *
- * Owners are deleted last. Otherwise the cascade would remove their dependent keys without counting them.
+ * Owner keys are deleted last. Deleting one also deletes its dependent keys, which would then be missing from
+ * the count.
  */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
@@ -25,15 +26,18 @@ export interface DeleteRangeCommand {
 }
 
 export type DeleteRangeResult =
-  /** Unless `complete`, the caller repeats the command to delete the remaining keys. */
+  /**
+   * Keys were deleted. If `complete` is false, the caller must repeat the command to delete the remaining
+   * keys.
+   */
   | { type: 'deleted'; deleted: number; complete: boolean }
-  /** No key is known to have been deleted. */
+  /** The range delete failed before any deletion was confirmed. */
   | { type: 'failed'; failure: StoreFailure };
 
-/** No further page is started after this time. */
+/** Time after which a range delete starts no further page of keys, in milliseconds. */
 const timeLimitMs = 5_000;
 const pageRows = 500;
-/** Limits the owners that wait for the end of the range. */
+/** Maximum number of owner keys whose deletion is postponed until the rest of the range has been deleted. */
 const postponedMax = 5_000;
 
 export const deleteRange: Operation<DeleteRangeCommand, DeleteRangeResult> = {
@@ -123,7 +127,10 @@ class RangeDeletion {
   }
 }
 
-/** Returns a query that lists the `dependentsMarkerKey` of each owner from `first` to `last`. */
+/**
+ * Returns a query that finds which keys from `first` to `last` own dependent keys, by listing their internal
+ * marker rows (`dependentsMarkerKey`).
+ */
 function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
   // Owners are shorter than the limit, so a truncated bound selects the same ones.
   const range = {

@@ -4,7 +4,7 @@ import { toStoreOperation, toWriteResult, type WriteResult } from '../store-oper
 import { permissionsOfWrite, type Delete } from '../write.js';
 
 export interface DeleteCommand extends Delete {
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 

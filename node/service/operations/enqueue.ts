@@ -23,14 +23,17 @@ export interface Enqueue {
 }
 
 export interface EnqueueCommand extends Enqueue {
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 
-/** `job` is the generated key. */
+/** The result of adding a job to a queue. On success, `job` is the key that was generated for the job. */
 export type EnqueueResult = (AppliedWrite & { job: Uint8Array }) | TransactionFailure;
 
-/** Returns the permissions for an enqueue, which can generate any key in the queue. */
+/**
+ * Returns the permissions that an enqueue requires. They cover the whole queue, because the job's key is not
+ * known in advance.
+ */
 export function permissionsOfEnqueue({ key }: Enqueue): RequiredPermission[] {
   return [{ verb: 'write', keys: rangeOfPrefix(key) }];
 }

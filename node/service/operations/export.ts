@@ -21,7 +21,7 @@ import { decodeKey } from '../json-fields.js';
 export interface ExportCommand {
   type: 'export';
   query: RangeQuery;
-  /** Omits keys with a TTL and dependent keys. */
+  /** Whether to leave out keys that can expire: those with a TTL or an owner key. */
   omitsExpiring: boolean;
 }
 
@@ -29,11 +29,14 @@ export interface ExportPage {
   type: 'found';
   /** The rows in the form that an import accepts. */
   rows: object[];
-  /** The number of keys on this page that have no row. */
+  /** Number of keys in this page's range that were left out of `rows`. */
   omitted: number;
   /** The key after which the next page starts; null on the last page. */
   after: Uint8Array | null;
-  /** Reads the page after a key as part of the same request. It may be repeated after a failure. */
+  /**
+   * Reads the next page, which starts after `key`, as part of the same export request. It may be called again
+   * after a failure.
+   */
   readAfter: (key: Uint8Array) => Promise<ExportResult>;
 }
 
@@ -87,7 +90,10 @@ async function readPage(
   return { type: 'found', rows, omitted: page.rows.length - included.length, after: page.after, readAfter };
 }
 
-/** Returns the remaining TTLs of the rows' owners, by key text. See {@link readRemainingTtl}. */
+/**
+ * Returns the remaining TTL of each owner key that the rows refer to, indexed by the key as a string. See
+ * {@link readRemainingTtl}.
+ */
 async function readOwners(
   store: PageReader,
   rows: readonly ExpiringRow[],
@@ -109,8 +115,9 @@ async function readOwners(
 }
 
 /**
- * An expiring key has `ttl` in addition to `expiresAt`. It bounds the error if the importing cluster's clock is
- * behind, and keeps the key from becoming permanent in release 0.2.0, which ignores `expiresAt`.
+ * Formats a key as an export row. An expiring key gets both `expiresAt` and `ttl`. The `ttl` limits the error
+ * if the importing cluster's clock is behind, and lets the key expire in release 0.2.0, which ignores
+ * `expiresAt`.
  */
 function formatRow(
   { key, value, contentType, version, owner }: ExpiringRow,

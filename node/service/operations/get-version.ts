@@ -12,7 +12,10 @@ export interface GetVersionCommand extends ReadConditions {
 
 export type GetVersionResult =
   | ReadResult
-  /** The version is a deletion, was never a version of this key, or is older than the history. */
+  /**
+   * The requested version has no value: it is a deletion, belongs to another key, or is older than the
+   * retained history.
+   */
   | { type: 'noValue'; cause: 'deleted' | 'otherKey' | 'compacted' };
 
 export const getVersion: Operation<GetVersionCommand, GetVersionResult> = {
@@ -36,7 +39,10 @@ function found(command: GetVersionCommand, row: Row): ReadResult {
   return applyConditions(command, { type: 'found', row, valueBytes: row.value.length, staleMs: null });
 }
 
-/** Reads the current value, which can be older than the history. */
+/**
+ * Returns the key's current value if it has the requested version. That version can be older than the
+ * retained history.
+ */
 function readIfCurrent(
   command: GetVersionCommand,
   { store }: OperationContext,

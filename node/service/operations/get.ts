@@ -40,7 +40,10 @@ export interface GetCommand extends ReadConditions {
 
 type KeyState = { type: 'found'; row: Row; valueBytes: number } | { type: 'missing' };
 
-/** Properties of every completed read. `staleMs` bounds the age of a read that is not linearizable. */
+/**
+ * Metadata of a completed read. For a read that is not linearizable, `staleMs` is an upper bound on how
+ * outdated the result is.
+ */
 interface ReadMetadata {
   staleMs: number | null;
   expiresInMs?: number;
@@ -85,7 +88,7 @@ function read(command: GetCommand, { store }: OperationContext, done: (result: R
   else store.read(operation, (outcome) => done(applyConditions(command, outcome)));
 }
 
-/** Returns the result of a read after its conditions are evaluated. */
+/** Evaluates a read's `ifMatch` and `ifNoneMatch` conditions, and returns the final result. */
 export function applyConditions(
   { ifMatch, ifNoneMatch }: ReadConditions,
   state: (ReadMetadata & KeyState) | NotApplied,

@@ -13,14 +13,20 @@ import { formatVersion } from '../versions.js';
 export interface HistoryCommand {
   type: 'history';
   query: HistoryQuery;
-  /** Requests which versions had a TTL or an owner. */
+  /** Whether to report which of the versions had a TTL or an owner key. */
   includeTtl: boolean;
 }
 
-/** `expiring`: the changes that had a TTL or an owner, if that was requested. */
+/**
+ * The version history of a key. If requested, `expiring` contains the versions that had a TTL or an owner
+ * key.
+ */
 export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
-/** Allows four concurrent lookups by default, because a worker admits only a few history reads at a time. */
+/**
+ * The weight of one history lookup in the concurrency limit of `KeyOrderedRun`. It allows four concurrent
+ * lookups by default, because a worker accepts only a few history reads at a time.
+ */
 const lookupWeight = 64;
 
 export const history: Operation<HistoryCommand, VersionsResult> = {

@@ -25,7 +25,7 @@ export interface Increment {
 }
 
 export interface IncrementCommand extends Increment {
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 

@@ -6,7 +6,7 @@ import { lastKeyOf, listWithExpiry, createPageReader, type ExpiringPage } from '
 import type { Operation } from '../operation.js';
 import { malformedQuery } from '../write.js';
 
-/** Limits the values on one page. */
+/** Maximum total size of the values in one page of a listing, in bytes. */
 export const pageBytesMax = 8 * 1024 * 1024;
 
 export interface ListCommand {

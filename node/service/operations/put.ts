@@ -8,13 +8,16 @@ import { renew } from './renew.js';
 import type { WriteCallback } from '../../../core/replication/state/effect.js';
 
 export interface PutCommand extends Put {
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
   /** How long to wait for a lock that another client holds; null if the put does not wait. */
   waitMs: number | null;
 }
 
-/** `lockLost`: this is a retry of a successful lock acquisition, and the lock has been lost since. */
+/**
+ * The result of one attempt to put a key. `lockLost` means that the request is a retry of a successful lock
+ * acquisition, and the lock has been lost since.
+ */
 type Attempt = WriteResult | { type: 'lockLost' };
 export type PutResult = WaitResult<Attempt>;
 
@@ -70,8 +73,9 @@ function putWithExpiry(
 }
 
 /**
- * Renews the lock that an earlier attempt acquired. The client counts the TTL from its latest attempt, so the
- * first result alone could make it rely on a lock that expires sooner, or that another client already holds.
+ * Handles a retried request that had already acquired a lock, by renewing the lock. The client counts the TTL
+ * from its latest attempt, so without the renewal it could rely on a lock that expires sooner, or that
+ * another client already holds.
  */
 function confirmLock(
   { key }: PutCommand,

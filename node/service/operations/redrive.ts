@@ -15,11 +15,14 @@ export interface RedriveCommand {
   type: 'redrive';
   /** The job's key in the dead-letter queue. */
   key: Uint8Array;
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 
-/** `job` is the restored key. `blocked`: that key exists, or the job is a dependent key or an owner. */
+/**
+ * The result of moving a dead-lettered job back to its queue. `job` is the job's key in the queue. `blocked`
+ * means that this key already exists, or that the job has an owner key or is one.
+ */
 export type RedriveResult =
   (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;
 

@@ -16,21 +16,27 @@ import { checkExpiringKey, malformedQuery } from '../write.js';
 export interface ReleaseCommand {
   type: 'release';
   key: Uint8Array;
-  /** The version that the claim returned. */
+  /** The job's version, as returned when it was claimed. */
   version: Version;
   /**
    * When the job is retried: after a number of milliseconds, after the claim's exponential `backoff`, or, with
    * `cancel`, immediately and without counting this delivery as an attempt.
    */
   retry: number | 'backoff' | 'cancel';
-  /** With `backoff`: counts this delivery as at least this attempt, because a put has reset the count. */
+  /**
+   * Lower bound for the job's delivery count when `retry` is `backoff`. It is needed after a put of the job,
+   * which resets the stored count.
+   */
   minAttempt?: number | undefined;
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 
 export type ReleaseResult =
-  /** `deadLetter` is the job's new key if this was its last attempt. */
+  /**
+   * The job was released. If it has used up its delivery attempts, `deadLetter` is its new key in the
+   * dead-letter queue.
+   */
   | (AppliedWrite & { deadLetter: Uint8Array | null })
   /** The job has the expected version, but was not claimed. */
   | { type: 'unchanged' }
@@ -85,7 +91,10 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
   },
 };
 
-/** An unscoped idempotency record has a checksum that can be forged, so its row may be another client's. */
+/**
+ * Returns whether `deadLetter` is the dead-letter key of `job`. A replayed result must be checked, because an
+ * unscoped idempotency record is matched by a forgeable checksum and could contain another client's key.
+ */
 function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
   const original = originalJobKey(deadLetter);
   return original !== null && toKeyString(original) === toKeyString(job);

@@ -19,11 +19,14 @@ export interface RenewCommand {
   version: Version | null;
   /** The minimum remaining time after the renewal. A longer TTL is not shortened. */
   ttlMs: number;
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 
-/** The version of an applied renewal is that of the key, not that of the log entry. */
+/**
+ * The result of a TTL renewal. On success, it has the key's unchanged version, not the version of the
+ * renewal's log entry.
+ */
 export type RenewResult = AppliedWrite | PreconditionFailed | StoreFailure;
 
 export const renew: Operation<RenewCommand, RenewResult> = {

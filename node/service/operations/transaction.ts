@@ -1,4 +1,7 @@
-/** Applies writes to keys of one `{tag}` atomically, if all conditions are met. */
+/**
+ * The transaction operation: if all conditions are met, atomically applies writes to keys that share a hash
+ * tag (the `{tag}` part of a key).
+ */
 import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
@@ -36,12 +39,12 @@ export type TransactionWrite = Write | Increment | Enqueue;
 
 export interface TransactionCommand {
   type: 'transaction';
-  /** Conditions in addition to those of the writes. */
+  /** Conditions of the whole transaction, in addition to the conditions of its individual writes. */
   conditions: Transaction['conditions'];
   writes: readonly TransactionWrite[];
   /** Keys to return as they were before the writes. */
   reads: Uint8Array[];
-  /** Empty if the request has none. */
+  /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
 
@@ -51,11 +54,16 @@ interface Output {
   /** The keys of the enqueued jobs, in order. */
   enqueued: Uint8Array[];
   rows: TransactionRow[];
-  /** True for a retry whose first result was too large to store: `rows`, and possibly `enqueued`, are empty. */
+  /**
+   * True if this is a retry and the original result was too large to be stored for replay. `rows`, and
+   * possibly `enqueued`, are then empty.
+   */
   isTruncated: boolean;
 }
 
-/** `unchanged`: the conditions were met, but there was nothing to write. */
+/**
+ * The result of a transaction. `unchanged` means that its conditions were met but it had nothing to write.
+ */
 export type TransactionResult = ((AppliedWrite | { type: 'unchanged' }) & Output) | TransactionFailure;
 
 export const transaction: Operation<TransactionCommand, TransactionResult> = {
@@ -109,7 +117,10 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
   return { conditions: [...conditions, ...own], operations, reads };
 }
 
-/** Rejects keys that share a partition only by chance, because they would not with more partitions. */
+/**
+ * Throws unless all keys of the transaction are guaranteed to be in one partition. Keys that share a
+ * partition only by chance are rejected, because a different partition count would separate them.
+ */
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
   const [first] = keys;
@@ -128,7 +139,7 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   if (new Set(written).size < written.length) throw malformedBody('do', 'a key must not be written twice');
 }
 
-/** Checks that the translated transaction and its result can be encoded. */
+/** Throws if the transaction has too many parts for it, or its result, to be encoded. */
 function checkCounts(command: TransactionCommand): void {
   const { conditions, operations, reads } = translate(command, 0);
   const counts = [

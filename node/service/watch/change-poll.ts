@@ -1,4 +1,7 @@
-/** A long poll: returns the first changes after a cursor, or none when its time is up, and the next cursor. */
+/**
+ * A watch by long polling. It returns the first changes after a cursor, or no changes when it times out,
+ * together with the cursor for the next poll.
+ */
 import { thresholds } from '../../../core/thresholds.js';
 import type { Watch, WatchSink } from '../../ports.js';
 import type { Change } from '../../cluster/watch/change.js';
@@ -8,9 +11,15 @@ import type { WatchScope } from './watch-command.js';
 export type PollResult =
   { type: 'changes'; changes: readonly Change[]; cursor: string } | { type: 'historyGone' | 'unavailable' };
 
-/** How long a poll with `waitMs` 0 waits for the primaries. */
+/**
+ * Timeout of a non-blocking poll (`waitMs` 0), which must still wait for the partitions' primaries to
+ * respond.
+ */
 const startTimeoutMs = 5_000;
-/** A poll that waits at least this long is covered by the background confirmations of the feed. */
+/**
+ * Minimum wait of a long poll that needs no leadership confirmation from the primaries at its start. During
+ * such a wait, the change feed obtains one in the background.
+ */
 const lazyWaitMsMin = 5_000;
 
 export class ChangePoll implements WatchSink {
@@ -21,7 +30,7 @@ export class ChangePoll implements WatchSink {
   private isLive = false;
   private isFinished = false;
 
-  /** @param done - Called exactly once. */
+  /** @param done - Called exactly once, with the result of the poll. */
   constructor(
     private readonly scope: WatchScope,
     private readonly waitMs: number,
@@ -44,8 +53,8 @@ export class ChangePoll implements WatchSink {
   }
 
   /**
-   * Collects changes until the poll has caught up. Returning them one by one would make the primaries read their
-   * logs again for every change of a client that lags.
+   * Collects changes until the poll has caught up with the log. Returning after each change would make the
+   * primaries reread their logs for every change that a lagging client fetches.
    */
   changes(changes: readonly Change[]): boolean {
     if (this.isFinished) return true;
@@ -71,7 +80,10 @@ export class ChangePoll implements WatchSink {
     this.finish({ type: 'unavailable' });
   }
 
-  /** An empty result is a read: it requires a confirmation by the primaries. */
+  /**
+   * Ends the poll when its wait is over. "No changes" is returned only if the primaries have confirmed their
+   * leadership, as for a linearizable read; otherwise the poll fails.
+   */
   private timeOut(): void {
     if (this.collected.length > 0 || this.watch.isConfirmed()) this.end();
     else this.ended();

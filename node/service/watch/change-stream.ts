@@ -1,9 +1,10 @@
 /**
- * A streaming watch: optionally the existing keys, then every change.
+ * A streaming watch, which optionally delivers the existing keys and then delivers every change.
  *
  *   starting -> listing (with `isInitial`) -> following -> closed
  *
- * With `isInitial`, a compacted history leads back to `starting`, after a reset.
+ * If `isInitial` is set and the needed changes have been compacted, the stream sends a reset event and
+ * returns to `starting`.
  */
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import type { Watch, WatchSink } from '../../ports.js';
@@ -17,15 +18,24 @@ import type { WatchScope } from './watch-command.js';
  * `resume` is called. A client that has processed an event with a `cursor` must resume from that cursor.
  */
 export interface ChangeSink {
-  /** One page of the existing keys. */
+  /** Receives one page of the initial listing of existing keys. */
   rows(rows: readonly RangeRow[], cursor: string): boolean;
-  /** Changes of one partition, in order. */
+  /** Receives changes of one partition, in order. */
   changes(changes: readonly Change[]): boolean;
-  /** Every write that was acknowledged before the watch started has been delivered. */
+  /**
+   * Called when the watch has caught up: every write that was acknowledged before it started has been
+   * delivered.
+   */
   live(cursor: string): boolean;
-  /** Changes were lost. The client must discard its state; the existing keys follow. */
+  /**
+   * Called when missed changes are no longer available. The client must discard its state, and then receives
+   * all existing keys again.
+   */
   reset(cursor: string): void;
-  /** The last event. `cursor` is null if the stream has no newer one than those in earlier events. */
+  /**
+   * Called when the watch fails; no events follow. `cursor` is the point to resume from, or null if an
+   * earlier event already carried the latest one.
+   */
   failed(reason: 'historyGone' | 'unavailable', cursor: string | null): void;
 }
 
@@ -116,8 +126,8 @@ export class ChangeStream implements WatchSink {
   }
 
   /**
-   * Returns a cursor that belongs to no cluster, so that resuming from it causes a reset. A client that is
-   * disconnected during a listing has an incomplete state, which no sequence of changes would repair.
+   * Returns a cursor that matches no cluster, so that a client that resumes from it is told to reset. It is
+   * sent during the initial listing, because later changes cannot complete a partly received listing.
    */
   private resetCursor(): string {
     return formatCursor('', this.scope.partitionCount, new Map());

@@ -1,6 +1,7 @@
 /**
- * Lists the existing keys of a watch while its changes are paused. The listing is newer than the watch's
- * positions, so it also records which of the following changes it already includes.
+ * Lists the existing keys at the start of a watch, while the delivery of changes is paused. The listing is
+ * read after the watch's starting log positions, so it also tracks which of the upcoming changes it already
+ * includes.
  */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import {
@@ -22,7 +23,7 @@ const retryDelayMs = 250;
 const retryTimeoutMs = 30_000;
 
 export interface ListingSink {
-  /** Returns false to pause the listing until `resume` is called. */
+  /** Receives one page of listed keys. Returning false pauses the listing until `resume` is called. */
   rows(rows: readonly RangeRow[]): boolean;
   completed(): void;
   failed(): void;
@@ -30,7 +31,10 @@ export interface ListingSink {
 
 type Filters = WatchScope['command']['watched'];
 
-/** Removes the keys and prefixes that another one covers, so that no key is listed twice. */
+/**
+ * Removes the watched keys and prefixes that are contained in another watched prefix, so that no key is
+ * listed twice.
+ */
 function withoutOverlaps(filters: Filters): Filters {
   const covers = (outer: Filters[number], inner: Filters[number]) =>
     outer.isPrefix ? inner.text.startsWith(outer.text) : !inner.isPrefix && inner.text === outer.text;
@@ -43,7 +47,10 @@ function withoutOverlaps(filters: Filters): Filters {
 
 export class InitialListing {
   isFinished = false;
-  /** The sequence numbers of the listed keys that are newer than the watch's positions. */
+  /**
+   * For each listed key that was written after the watch's starting log position, the sequence number of the
+   * listed version.
+   */
   private readonly newer = new Map<string, number>();
   /** The remaining ranges, each with the prefix that all of its keys share. */
   private readonly ranges: { range: KeyRange; prefix: Uint8Array }[];
@@ -51,7 +58,7 @@ export class InitialListing {
   private isReading = false;
   private failingSince = Infinity;
 
-  /** The listing starts paused. */
+  /** Creates a paused listing. Call `resume` to start it. */
   constructor(
     private readonly scope: WatchScope,
     private readonly positions: Positions,

@@ -1,4 +1,7 @@
-/** The command that starts a watch, its permissions, and its resolution against the ring. */
+/**
+ * Defines the command that starts a watch and its required permissions, and determines which partitions it
+ * must follow.
+ */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
@@ -33,9 +36,15 @@ export interface WatchScope {
   timers: Timers;
 }
 
-/** A cursor for more partitions would not fit into a URL or a header. */
+/**
+ * Maximum number of partitions that one watch can cover. A cursor for more would not fit into a URL or a
+ * header.
+ */
 const partitionsMax = 2_048;
-/** A position that no log contains, because epochs are derived from the clock. */
+/**
+ * A placeholder log position that matches no entry. Real replication epochs are derived from the clock, so
+ * they are never 1.
+ */
 const unknownPosition = { epoch: 1, seq: 1 };
 
 export function permissionsOfWatch({ watched }: WatchCommand): readonly RequiredPermission[] {
@@ -89,7 +98,10 @@ function partitionsOf({ watched }: WatchCommand, partitionCount: number): readon
 
 let all: readonly number[] = [];
 
-/** Returns the same array for every watch, which lets them share their positions and their cursor. */
+/**
+ * Returns the numbers of all partitions. The array is cached, so that watches can share their log positions
+ * and cursor.
+ */
 function allPartitions(count: number): readonly number[] {
   if (count > partitionsMax)
     throw invalidWatchError(

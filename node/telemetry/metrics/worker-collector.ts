@@ -99,7 +99,7 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
   const sum = (of: (replica: Replica) => number) => () =>
     worker.inspect().reduce((total, replica) => total + of(replica), 0);
   const gaugeSum = (metric: Gauge, of: (replica: Replica) => number) => metrics.gauge(metric, sum(of));
-  /** Registers the maximum over the partitions that this worker leads. */
+  /** Registers a gauge that reports the maximum of `of` over the partitions that this worker leads. */
   const gaugeMax = (metric: Gauge, of: (replica: Replica, leader: Leader) => number) =>
     metrics.gauge(metric, () =>
       worker.inspect().reduce((greatest, replica) => {

@@ -23,7 +23,8 @@ export interface Activity {
   bootId: string;
   slotMs: number;
   /**
-   * Statistics of the writes that this worker received from clients, regardless of which primary served them.
+   * Write statistics per time interval. They cover the writes that this worker received from clients,
+   * whichever primary executed them.
    */
   slots: SlotCounts[];
   /** Null if the disk usage could not be read. */
@@ -38,7 +39,9 @@ export interface ActivitySource {
   wall: () => number;
 }
 
-/** Returns the worker's activity, with the time slots from number `since` onward. */
+/**
+ * Returns the worker's disk usage and its write statistics for each time interval from number `since` onward.
+ */
 export async function readActivity(source: ActivitySource, since: number): Promise<Activity> {
   const { worker, bootId, directory, latency, wall } = source;
   const slots = latency.from(since, wall());

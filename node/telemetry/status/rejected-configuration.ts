@@ -1,16 +1,25 @@
-/** Collects the configuration that this worker currently rejects, for its status, metrics and controllers. */
+/**
+ * Tracks which configuration this worker currently rejects as invalid. The result appears in its status and
+ * metrics, and is reported to controllers.
+ */
 import type { ConfigurationKind } from '../../../core/protocol/model/configuration-kind.js';
 
 export interface ConfigurationRejection {
   kind: ConfigurationKind;
-  /** May quote the configuration, so it is shown only to clients that may view the cluster. */
+  /**
+   * Why the configuration was rejected. The text may quote the configuration, so only clients with the `view`
+   * permission see it.
+   */
   reason: string;
 }
 
 export class RejectedConfiguration {
   private readonly sources = new Map<ConfigurationKind, () => string>();
 
-  /** Registers the source of one kind. `reason` returns the current problem, or '' if there is none. */
+  /**
+   * Starts tracking one kind of configuration. `reason` must return why it is currently rejected, or '' if it
+   * is valid.
+   */
   track(kind: ConfigurationKind, reason: () => string): void {
     this.sources.set(kind, reason);
   }

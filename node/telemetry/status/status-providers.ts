@@ -29,7 +29,7 @@ export interface StatusSources {
   rejected: RejectedConfiguration;
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
-  /** Updated with each ring that the worker adopts. */
+  /** Tracks the age of pending partition reconfigurations. It is updated with each new ring configuration. */
   reconfigurations: PendingReconfigurations;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
@@ -121,8 +121,8 @@ const timeoutMs = 500;
 const bytesMax = 1024 * 1024;
 
 /**
- * Returns the primary's explanation of a key, or null if it does not respond or reports another worker as
- * primary.
+ * Asks a key's primary where the key is stored (`/v1/explain`). Returns null if that worker does not respond,
+ * or names another worker as the primary.
  */
 async function fetchExplanationFromPrimary(
   own: KeyExplanation,
@@ -147,9 +147,9 @@ async function fetchExplanationFromPrimary(
 }
 
 /**
- * Tracks how long each pending reconfiguration has lasted, according to the rings that this worker has
- * received. A partition is unavailable between two configurations: its old primary is fenced, and the new one
- * is waiting for the ring.
+ * Tracks how long each partition's reconfiguration has been pending, based on the ring configurations that
+ * this worker has received. The partition is unavailable during that time: its old primary is fenced, and the
+ * new one is waiting for the updated ring configuration.
  */
 export class PendingReconfigurations {
   /** Pending reconfigurations by partition. `epoch` is that of the configuration being replaced. */

@@ -1,6 +1,6 @@
 /**
- * The responses of `/v1/status` and `/v1/explain` on a worker, derived from the ring and from which peers it
- * can reach. They reflect only this worker's view; the controller's status is more complete.
+ * Builds a worker's responses to `/v1/status` and `/v1/explain` from the ring configuration and from which
+ * peers it can reach. They reflect only this worker's view; the controller's status is more complete.
  */
 import { httpUrl } from '../../../core/address.js';
 import {
@@ -20,11 +20,14 @@ export interface StatusProviders {
   ring(): RingRecord | null;
   status(): StatusResponse;
   /**
-   * Explains where a key is stored, or returns null if there is no ring yet. `best` prefers the primary's
-   * view.
+   * Describes which workers store a key, or returns null before a ring configuration has been received. With
+   * `source` set to `best`, the key's primary is asked first.
    */
   explain(key: Uint8Array, source: 'own' | 'best'): Promise<KeyExplanation | null>;
-  /** Returns the worker's activity, with the time slots from number `since` onward. */
+  /**
+   * Returns the worker's disk usage and its write statistics for each time interval from number `since`
+   * onward.
+   */
   activity(since: number): Promise<Activity>;
 }
 
@@ -57,13 +60,16 @@ export interface PartitionTotals {
 export interface StatusResponse {
   ringVersion: number;
   /**
-   * `starting` means that there is no ring yet. `degraded` means that all partitions are writable, but some
-   * are under-replicated or have fewer than three replicas.
+   * The overall state of the cluster. `starting` means that there is no ring configuration yet. `degraded`
+   * means that all partitions are writable, but some are under-replicated or have fewer than three replicas.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
   workers: WorkerStatus[];
   partitions: PartitionTotals;
-  /** The quarantined local stores of the responding worker. */
+  /**
+   * The number and size of the responding worker's quarantined local stores (database files that were taken
+   * out of use).
+   */
   quarantine: QuarantineTotals;
   /** The configuration that the responding worker rejects. Omitted if there is none. */
   rejectedConfiguration?: (ConfigurationRejection & { worker: WorkerId })[];
@@ -75,7 +81,9 @@ export interface VoterStatus {
   id: WorkerId;
   url: string | null;
   reachable: boolean;
-  /** Number of entries that the voter lacks, or null if this worker does not know. */
+  /**
+   * Number of log entries by which this replica is behind the primary, or null if this worker does not know.
+   */
   lag: number | null;
 }
 
@@ -96,7 +104,7 @@ export interface KeyExplanation {
 /** Request header that asks for the receiving worker's own view, without consulting the primary. */
 export const localViewHeader = 'Kvorum-Own-View';
 
-/** A worker's local knowledge, in addition to the ring. */
+/** The state that a worker needs, besides the ring configuration, to build its status responses. */
 export interface LocalWorkerState {
   id: WorkerId;
   pid: number;

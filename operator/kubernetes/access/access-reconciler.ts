@@ -51,7 +51,10 @@ export interface AccessReconcilerOptions extends ApiContext, Pick<IssuerKeyFetch
   cluster: string;
   source: Pick<ClusterSource, 'current' | 'writeStatus'>;
   watches: Pick<ClusterWatches, 'accesses'>;
-  /** Returns the `schemaVersion` of the KvorumAccess CRD's `CrdGuard`. */
+  /**
+   * Returns the generation of the installed KvorumAccess CRD, or null if objects listed at `listedAt` may
+   * lack fields. See `CrdGuard.schemaVersion`.
+   */
   schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'reportedPolicies'>;
   info: LogFunction;
@@ -75,7 +78,10 @@ export class AccessReconciler {
   private cancelTimer: (() => void) | null = null;
   private readonly keys: IssuerKeyFetcher;
   private readonly versions = new ObjectVersions();
-  /** The latest version that this operator wrote. The watch cache may lag behind it. */
+  /**
+   * The latest access policy version that this operator wrote to the KvorumCluster status. The watch cache
+   * may still show an older one.
+   */
   private written: Version = { uid: '', version: 0, hash: '' };
 
   constructor(private readonly options: AccessReconcilerOptions) {

@@ -26,7 +26,10 @@ export interface ClusterAccessStatus {
   hash: string;
   enforcedBy: string;
   message: string;
-  /** Token issuers with their public keys. An operator uses these if it cannot fetch the keys at startup. */
+  /**
+   * Token issuers with their public keys. A newly started operator uses these keys if it cannot fetch them
+   * from the issuers.
+   */
   issuers?: readonly TokenIssuer[];
 }
 

@@ -16,7 +16,8 @@ import type { ClientSecurityModes } from '../objects/cluster-spec.js';
 
 const maxRejectedNames = 3;
 /**
- * Bytes reserved in the policy for the message that lists rejected resources. A name has at most 253 bytes.
+ * Bytes of the access policy's size limit that are reserved for the message that lists rejected resources.
+ * Each resource name in it has at most 253 bytes.
  */
 const maxRejectedBytes = 1_024;
 

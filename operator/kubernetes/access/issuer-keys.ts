@@ -24,7 +24,7 @@ export interface IssuerKeySets {
   issuers: TokenIssuer[];
   /** The error for each issuer whose keys could not be fetched. The key '' denotes the API server. */
   problems: ReadonlyMap<string, string>;
-  /** Whether the API server's keys are available or an attempt to fetch them has failed. */
+  /** Whether the first attempt to fetch the API server's signing keys has finished, successfully or not. */
   isKnown: boolean;
 }
 
@@ -39,7 +39,10 @@ const rereadMs = 300_000;
 const retryMs = 10_000;
 const discovery = '/.well-known/openid-configuration';
 const keyPath = '/openid/v1/jwks';
-/** The API server serves its key set with a dedicated media type. */
+/**
+ * `Accept` header for fetching signing keys. It allows any media type, because the API server does not serve
+ * its key set as `application/json`.
+ */
 const anyJson = 'application/json, */*';
 
 class IssuerError extends Error {}
@@ -49,7 +52,10 @@ export class IssuerKeyFetcher {
 
   constructor(private readonly options: IssuerKeyFetcherOptions) {}
 
-  /** Discards all fetched keys, so that {@link get} starts from the published ones and fetches again. */
+  /**
+   * Discards all fetched keys. The next call of {@link get} fetches them again, and meanwhile uses the keys
+   * published in the cluster status.
+   */
   reset(): void {
     this.sources.clear();
   }
@@ -91,8 +97,9 @@ export class IssuerKeyFetcher {
   }
 
   /**
-   * Fetches the keys of an issuer. The previous keys stay in use if no key set can be fetched. A key set
-   * without usable keys replaces them, because that is how an issuer revokes its last key.
+   * Fetches the signing keys of a token issuer. If the request fails, the previous keys stay in use. If it
+   * returns no usable keys, the previous ones are dropped, because that is how an issuer revokes its last
+   * key.
    */
   private async read(name: string, source: CacheEntry): Promise<void> {
     source.isReading = true;

@@ -42,7 +42,7 @@ export type VolumeClaim = Json<V1PersistentVolumeClaim>;
 
 export interface ApiList {
   metadata?: { resourceVersion?: string };
-  /** Null in a metadata-only list that has no items. */
+  /** The listed objects. The API server returns null for an empty metadata-only list. */
   items?: ApiObject[] | null;
 }
 

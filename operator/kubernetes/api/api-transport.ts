@@ -8,7 +8,7 @@ import type { Timers } from '../../ports.js';
 export type ContentType =
   | 'application/json'
   | 'application/merge-patch+json'
-  /** Server-side apply. JSON is valid YAML. */
+  /** The content type for server-side apply. The body is sent as JSON, which is valid YAML. */
   | 'application/apply-patch+yaml';
 
 export interface ApiRequest {

@@ -49,7 +49,10 @@ export class ListWatch<T extends ApiObject> {
 
   constructor(private readonly options: ListWatchOptions) {}
 
-  /** Whether a list has been received, since the last `invalidate` if there was one. */
+  /**
+   * Whether the cache is filled: a list response has arrived since the start or since the last `invalidate`
+   * call.
+   */
   get synced(): boolean {
     return this.listed;
   }
@@ -68,22 +71,26 @@ export class ListWatch<T extends ApiObject> {
     void this.list();
   }
 
-  /** Treats the cache as not listed until the next list arrives. */
+  /** Marks the cache as not synced until the next list response arrives. */
   invalidate(): void {
     this.listed = false;
   }
 
-  /** Replaces the cache by a new list, unless one is being requested. The cache stays readable meanwhile. */
+  /**
+   * Lists the objects again and replaces the cache, unless a list request is already in progress. The old
+   * contents stay readable meanwhile.
+   */
   relist(): void {
     if (!this.isListing) this.restart();
   }
 
   /**
-   * Returns whether the cache was listed under the given version of its CRD, and lists again if it was not.
-   * A change of the CRD changes which fields the API server returns, without any watch event.
+   * Returns whether the cached objects were listed while the current version of their CRD was installed, and
+   * lists them again if not. This is needed because a CRD change alters which fields the API server returns,
+   * without any watch event.
    *
    * @param versionAfter - Returns the version of the CRD as read after the given time, or null if it is
-   * unknown or unusable.
+   *   unknown or unusable.
    */
   isListedUnder(versionAfter: (listedAt: number) => number | null): boolean {
     const schemaVersion = this.listed ? versionAfter(this.listedAt) : null;

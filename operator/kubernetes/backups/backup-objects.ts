@@ -29,7 +29,9 @@ export interface KvorumBackup {
   keepUntilMs: number;
   /** Name of the schedule that created the object; '' for a manual backup. */
   schedule: string;
-  /** Whether Velero restored this object, which means that the backup already ran. */
+  /**
+   * Whether Velero recreated this KvorumBackup object. If so, the backup that it requests has already run.
+   */
   isFromVelero: boolean;
   status: BackupStatus;
 }

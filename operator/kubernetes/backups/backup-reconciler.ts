@@ -54,9 +54,15 @@ const interrupted = 'The backup was interrupted by an operator restart or failov
 
 export class BackupReconciler {
   private readonly loop: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
-  /** The target and the latest successful backup at the last listing; '' if that listing failed. */
+  /**
+   * Identifies the backup target and the latest successful backup at the time when retention was last
+   * applied; '' if that failed. A change triggers another run.
+   */
   private listedState = '';
-  /** The controller whose listing is in progress. A replaced controller never responds. */
+  /**
+   * The `BackupRunner` that is currently listing backups, or null. It is tracked because a runner never
+   * responds once its controller has been replaced.
+   */
   private listingRunner: BackupRunner | null = null;
   private retryAt = -Infinity;
   /** UIDs of backups whose final event was emitted. Prevents duplicates while the watch cache lags. */
@@ -188,8 +194,8 @@ export class BackupReconciler {
   }
 
   /**
-   * Lists the target's backups and applies the retention policies of all schedules together: after each
-   * successful backup, when the target changes, and when this operator becomes the active one.
+   * Lists the stored backups and applies the combined retention policy of all schedules. This happens after
+   * each successful backup, when the backup target changes, and when this operator becomes the active one.
    */
   private applyRetention(schedules: KvorumBackupSchedule[], own: KvorumBackup[], runner: BackupRunner): void {
     const { timers, warn } = this.options;

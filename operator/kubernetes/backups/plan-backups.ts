@@ -17,7 +17,10 @@ import {
 } from './backup-objects.js';
 import { formatTime } from '../../timestamps.js';
 
-/** Scheduled times that were missed by more than this are skipped instead of being run late. */
+/**
+ * Maximum delay with which a scheduled backup is still started, in milliseconds. A backup that is later than
+ * this is skipped.
+ */
 const maxLatenessMs = 3_600_000;
 /** Maximum number of failed KvorumBackup objects to retain per schedule. The latest are kept. */
 const maxFailedBackups = 5;

@@ -24,21 +24,24 @@ export interface TestRestoreReport {
   reason: string;
 }
 
-/** Annotation on the Job that stores {@link TestedBackup.backup}. */
+/** Name of the Job annotation that stores the ID of the backup under test ({@link TestedBackup.backup}). */
 export const backupAnnotation = 'kvorum.dev/backup';
 
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
 /** How long a finished Job stays available for inspection if no operator deletes it. */
 const ttlSeconds = 86_400;
-/** Number of retries for a test that could not be run. */
+/** Number of times that Kubernetes retries the Job if the test restore could not be run. */
 const backoffLimit = 2;
 const defaultReplicas = 3;
 
 export interface TestedBackup {
   /** Name of the Job. */
   name: string;
-  /** The ID of the backup that receives the result if the Job fails before it has selected one. */
+  /**
+   * The ID of the backup on which a failure is recorded if the Job fails before it reports which backup it
+   * tested.
+   */
   backup: string;
   target: TargetSpec;
   /** Name of the Secret with the decryption key; '' if the backup is not encrypted. */
@@ -104,7 +107,10 @@ export function testRestoreJob(
   };
 }
 
-/** Returns the cluster key if the target is a backup volume, whose server requires it. */
+/**
+ * Returns the mounts that give the Job the cluster key if the backups are on a PVC. The server that exposes
+ * the PVC requires that key.
+ */
 function pvcAccessMounts({ name }: KvorumCluster, target: TargetSpec): PodMounts {
   if (!('claim' in target)) return { volumes: [], mounts: [], variables: {} };
   return clusterKeyMounts(name);

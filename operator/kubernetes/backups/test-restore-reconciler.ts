@@ -47,7 +47,8 @@ const missingReport: TestRestoreReport = {
 export class TestRestoreReconciler {
   private polledAt = -Infinity;
   /**
-   * Time of the last attempt, by schedule name. Covers the time until the watch cache shows the new status.
+   * Time of the last test restore attempt, by schedule name. It prevents a duplicate test while the watch
+   * cache still shows the old status.
    */
   private readonly attemptedAtMs = new Map<string, number>();
 

@@ -54,7 +54,10 @@ export class LeaseElection {
   private cancelTimers: (() => void)[] = [];
   private isPolling = false;
   private pollImmediately = false;
-  /** The holder whose exit was observed, which allows taking over its Lease immediately; '' if none. */
+  /**
+   * The identity of the Lease holder whose process is known to have exited; '' if there is none. Its Lease
+   * can be taken over without waiting for expiry.
+   */
   private ended = '';
   private endWatch: () => void = () => undefined;
 
@@ -102,7 +105,10 @@ export class LeaseElection {
     void this.poll();
   }
 
-  /** Records the current holder and watches for its exit. '' means that there is no holder. */
+  /**
+   * Records which operator holds the Lease, and starts watching for that process to exit. '' means that there
+   * is no holder.
+   */
   private follow(holder: string): void {
     this.endWatch();
     this.endWatch = () => undefined;
@@ -117,7 +123,8 @@ export class LeaseElection {
   }
 
   /**
-   * Returns the retry interval, shortened by up to 9% based on the identity so that replicas do not collide.
+   * Returns the retry interval, shortened by up to 9% depending on this operator's identity, so that operator
+   * replicas do not retry at the same time.
    */
   private jitteredRetryMs(): number {
     const spread = Buffer.from(this.options.identity).reduce((sum, byte) => sum + byte, 0) % 10;

@@ -17,14 +17,16 @@ export interface LeaseHolderMonitorOptions extends ApiContext {
 }
 
 export class LeaseHolderMonitor {
-  /** The last holder whose pod was found. A missing pod counts as deleted only if it was found before. */
+  /**
+   * The last Lease holder whose pod was found. A missing pod counts as deleted only if it was found before.
+   */
   private seen = '';
 
   constructor(private readonly options: LeaseHolderMonitorOptions) {}
 
   /**
-   * Returns whether the holder's pod shows that it has exited. After a crash, the kubelet reports within
-   * about a second that no container is running. After a forced deletion, the pod no longer exists.
+   * Returns whether the pod status shows that the Lease holder has exited. After a crash, the kubelet reports
+   * within about a second that no container is running. After a forced deletion, the pod no longer exists.
    */
   async hasExited(holder: string): Promise<boolean> {
     const response = await this.pod(holder);
@@ -33,8 +35,8 @@ export class LeaseHolderMonitor {
   }
 
   /**
-   * Calls `ended` when the connection to the holder shows that it has exited, long before the kubelet reports
-   * it. Returns a function that stops watching.
+   * Calls `ended` when a TCP connection to the Lease holder shows that its process has exited, which is long
+   * before the kubelet reports it. Returns a function that stops watching.
    */
   watch(holder: string, ended: () => void): () => void {
     const { timers, retryMs, watchProcess, port } = this.options;

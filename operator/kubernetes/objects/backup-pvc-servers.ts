@@ -14,7 +14,7 @@ export interface BackupPvcServer {
   /** Name of the StatefulSet and of the Service. */
   name: string;
   claimName: string;
-  /** 0 if the volume is no longer needed. */
+  /** Number of server pods: 1, or 0 if the backup volume is no longer needed. */
   replicas: 0 | 1;
 }
 
@@ -28,7 +28,8 @@ export function mountedBackupPvc(set: StatefulSet): string | null {
 }
 
 /**
- * Returns the required volume servers, plus running ones that are no longer required, scaled to zero.
+ * Returns the desired state of the servers that expose backup PVCs: one pod for each required server, and
+ * zero for a running server that is no longer required.
  *
  * @param wanted - The PVC name of each required server, by server name.
  */

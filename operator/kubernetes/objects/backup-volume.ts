@@ -1,4 +1,7 @@
-/** Converts the backup target of a spec, and mounts the backup credentials and decryption key into pods. */
+/**
+ * Converts the backup location in a KvorumCluster spec to a `TargetSpec`, and mounts the backup credentials
+ * and decryption key into pods.
+ */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import { withEncryptionRecipients, type TargetSpec } from '../../../core/backup/target-spec.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
@@ -19,7 +22,8 @@ export interface PodMounts {
 }
 
 /**
- * Converts a backup target or a restore source. Returns null if it specifies no location.
+ * Converts the location fields of `spec.backup` or `spec.restore` to a `TargetSpec`. Returns null if they
+ * specify no location.
  *
  * @param host - The host name of the pod that serves a PVC.
  */

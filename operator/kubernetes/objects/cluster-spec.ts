@@ -39,7 +39,10 @@ export interface KvorumCluster {
   namespace: string;
   name: string;
   uid: string;
-  /** Deployment ID of the ring store (see `core/protocol/model/boot-id.ts`); '' if it is unknown. */
+  /**
+   * The deployment ID, which distinguishes this cluster from clones of its volumes (see
+   * `core/protocol/model/boot-id.ts`); '' if it is unknown.
+   */
   deploymentId: string;
   generation: number;
   /** Whether the object is being deleted, in which case it must no longer be reconciled. */
@@ -83,7 +86,7 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
   const { storage, heartbeat, rebalance, pod = {} } = fields;
   return {
     workers: fields.workers,
-    /** Null selects the default: the number of workers, up to three. */
+    /** Number of replicas per partition. Null selects the default: the number of workers, up to three. */
     replicationFactor: (fields.replicationFactor ?? null) as number | null,
     partitions: fields.partitions,
     image: fields.image ?? defaultImage ?? '',
@@ -118,13 +121,16 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
 
 const nonEmpty = (text?: string) => (text === '' ? undefined : text);
 
-/** The access policy is published even for an invalid spec, so an invalid field gets its strictest value. */
+/**
+ * Applies the defaults of `spec.clients`. An invalid field gets its most restrictive value, because the
+ * access policy is published even if the spec is invalid.
+ */
 function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<ClusterSpecFields>) {
   const { issuerRef: issuer, allowUnauthenticatedLoopback } = clients;
   return {
     auth: clients.auth ?? 'enforce',
     tls: clients.tls ?? 'required',
-    /** Null leaves the audit level to the workers' default. */
+    /** The audit level; null to use the workers' default. */
     audit: isInvalid('clients.audit') ? 'all' : (clients.audit ?? null),
     /** The cert-manager issuer of the serving certificate; null to use the cluster's own CA. */
     issuer:
@@ -181,10 +187,11 @@ function validateSpec(spec: ClusterSpec): string[] {
 }
 
 /**
- * Adds a validation error if the spec has fewer workers than the ring's replication factor. A defaulted
- * replication factor is never lowered by scaling down: data with three replicas keeps three.
+ * Adds a validation error if the spec requests fewer workers than the cluster's current replication factor.
+ * This also applies if the spec sets no replication factor, so that scaling down never silently reduces the
+ * number of replicas.
  *
- * @param ring - The current ring, or null if it is unknown.
+ * @param ring - The current ring configuration, or null if it is unknown.
  */
 export function validateAgainstRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
   const { workers, replicationFactor: chosen } = cluster.spec;

@@ -26,7 +26,8 @@ function objectHeader(
 }
 
 /**
- * Maps to the same port as HTTP: workers distinguish TLS from plaintext by the first bytes of a connection.
+ * The Service's HTTPS port. It targets the same container port as HTTP, because workers distinguish TLS from
+ * plaintext by the first bytes of a connection.
  */
 const httpsPort = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP' };
 
@@ -94,12 +95,12 @@ export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailabl
 
 export interface StatefulSetInput {
   replicas: number;
-  /** The size in the claim template, which is immutable in an existing StatefulSet. */
+  /** The storage size in the volume claim template, which is immutable in an existing StatefulSet. */
   volumeSize: string;
   volumeClass: string;
   /**
-   * The labels in the claim template of the existing StatefulSet, which are immutable too. Omit them for a
-   * new StatefulSet.
+   * The labels in the volume claim template of the existing StatefulSet, which cannot be changed. Omit them
+   * for a new StatefulSet.
    */
   claimLabels?: Record<string, string | undefined> | undefined;
   /** The backup to restore from; null once the cluster has been created. */

@@ -30,7 +30,10 @@ import { veleroExcludeLabels } from './velero.js';
 
 const dataDir = '/data';
 const userId = 1000;
-/** Time for a worker to hand over its primaries, drain client requests and close its files. */
+/**
+ * The termination grace period of a worker pod. It lets the worker hand over the partitions that it leads,
+ * drain client requests and close its files.
+ */
 const gracePeriodSeconds = 40;
 const shutdownDelaySeconds = 5;
 /** How long a pod stays bound to an unreachable node. The Kubernetes default is 300 seconds. */
@@ -95,8 +98,9 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
 }
 
 /**
- * Mounts the backup decryption key. For key restores the Secret is optional, so that it can be created while
- * the pods run and deleted afterwards.
+ * Returns the mounts for the Secret with the backup decryption key. When it is only needed to restore keys
+ * into a running cluster, the Secret is optional, so that it can be created and deleted without restarting
+ * pods.
  */
 function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreSource | null): PodMounts {
   const secret = restore?.identitySecret ?? '';

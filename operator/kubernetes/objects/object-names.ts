@@ -3,7 +3,8 @@
 export interface ObjectNames {
   cluster: string;
   /**
-   * The StatefulSet, the headless Service and the PodDisruptionBudget. Pods are named `<workers>-<ordinal>`.
+   * Name of the workers' StatefulSet, headless Service and PodDisruptionBudget. Pods are named
+   * `<workers>-<ordinal>`.
    */
   workers: string;
   /** The Service for clients. */
@@ -20,20 +21,27 @@ export interface ObjectNames {
   tlsAuthority: string;
   /** The ConfigMap with the CA certificate that clients must trust. */
   ca: string;
-  /** The server of the backup volume. */
+  /** Name of the StatefulSet and Service that expose the backup PVC to the workers. */
   backups: string;
-  /** The server of the volume from which a new cluster is restored, if that is not the backup volume. */
+  /**
+   * Name of the StatefulSet and Service that expose the PVC from which a new cluster is restored, if that is
+   * not the backup PVC.
+   */
   restored: string;
   /** The Secret with the decryption key for backups. It is needed only during key restores. */
   backupIdentity: string;
 }
 
 /**
- * Annotations of the ring's ConfigMap and the worker pods. This operator never reads them. After a rollback,
- * the operator of release 0.2.0 defaults to authentication and TLS only if it finds them.
+ * Annotations that keep a cluster secure after a rollback to release 0.2.0, whose operator defaults to
+ * authentication and TLS only if it finds them. They are set on the ring's ConfigMap and the worker pods.
+ * This operator never reads them.
  */
 export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } as const;
-/** The maximum of `spec.workers`. It also bounds counts that are read from other objects. */
+/**
+ * Maximum value of `spec.workers`. Worker counts that are read from other Kubernetes objects are capped at
+ * this value too.
+ */
 export const workersMax = 1_000;
 /** Name of the workers' data volume and of its claim template. */
 export const dataVolume = 'data';
@@ -43,7 +51,7 @@ export const peerPort = 7_400;
 export const clientPort = 8_080;
 /** Port for probes and metrics. */
 export const opsPort = 8_082;
-/** Port of a backup volume server. */
+/** Port of the server that exposes a backup PVC to the workers. */
 export const volumePort = 7_410;
 
 export function objectNames(cluster: string): ObjectNames {

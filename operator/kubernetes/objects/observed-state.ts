@@ -23,9 +23,9 @@ import { objectNames, ordinalOf, workerName, workersMax, type ObjectNames } from
 
 export interface ObservedController {
   status: ClusterStatus;
-  /** Null if the ring does not exist or has not been loaded. */
+  /** The ring configuration; null if it does not exist or has not been loaded. */
   ring: RingRecord | null;
-  /** Whether the ring is known not to exist. */
+  /** Whether the ring configuration is known not to exist, as opposed to not having been loaded yet. */
   isRingAbsent: boolean;
   /** Whether the controller has had enough time to receive a heartbeat from every running worker. */
   settled: boolean;
@@ -35,7 +35,7 @@ export interface ObservedController {
 
 export interface ObservedState {
   cluster: KvorumCluster;
-  /** An outdated CRD is installed, so the spec is not reconciled. */
+  /** Whether reconciliation of the spec is suspended because an outdated CRD is installed. */
   isSuspended: boolean;
   /** Paths of spec fields that an outdated CRD removed, and whose previous values stay in effect. */
   retainedFields: readonly string[];
@@ -46,14 +46,14 @@ export interface ObservedState {
   pvcServers: readonly StatefulSet[];
   /** Zone label of each node; null if nodes cannot be read. */
   zones: ReadonlyMap<string, string> | null;
-  /** Null if this operator is not running a controller. */
+  /** The state of the cluster's controller; null if this operator is not running it. */
   controller: ObservedController | null;
   /** Why the cluster key cannot be used; '' if it can. */
   keyProblem: string;
   backup: BackupSnapshot;
   /** Why there is no usable serving certificate; '' if there is one or none is needed. */
   certificateProblem: string;
-  /** Milliseconds since the Unix epoch. */
+  /** The current time, in milliseconds since the Unix epoch. */
   wallMs: number;
 }
 
@@ -88,13 +88,19 @@ export interface ObservedWorker {
   /** Whether the pod was created from an older template; null if that cannot be determined yet. */
   outdated: boolean | null;
   worker: WorkerStatus | null;
-  /** Whether the ring lists the worker as a voter, learner or primary of any partition. */
+  /**
+   * Whether the ring configuration assigns any partition replica to this worker, as voter, learner or
+   * primary.
+   */
   hasReplicas: boolean;
 }
 
 export interface ObservedCluster {
   names: ObjectNames;
-  /** One entry per ordinal, from 0 to the highest that the StatefulSet requests or the ring references. */
+  /**
+   * One entry per pod ordinal, from 0 to the highest that the StatefulSet requests or the ring configuration
+   * references.
+   */
   workers: ObservedWorker[];
   /** The StatefulSet's current `spec.replicas`; 0 if it does not exist. */
   currentReplicas: number;
@@ -102,7 +108,10 @@ export interface ObservedCluster {
    * Whether the StatefulSet controller has processed the latest spec, so that `updateRevision` is current.
    */
   revisionKnown: boolean;
-  /** Whether every partition is confirmed to be fully replicated. Settling partitions do not count. */
+  /**
+   * Whether every partition is confirmed to be fully replicated. False while a partition is still settling
+   * after a planned change.
+   */
   fullyReplicated: boolean;
 }
 
@@ -142,8 +151,8 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
 }
 
 /**
- * Returns the partition counts to report to users. Partitions that are settling after a planned change count
- * as fully replicated, because they have lost no redundancy.
+ * Returns the number of partitions in each health state, as reported to users. Partitions that are still
+ * settling after a planned change count as fully replicated, because they have lost no redundancy.
  */
 export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts | undefined {
   if (controller === null) return undefined;
@@ -160,7 +169,10 @@ function revisionOf(pod: Pod): string {
   return pod.metadata?.labels?.['controller-revision-hash'] ?? '';
 }
 
-/** Returns the ordinals of the workers that the ring references in any partition. */
+/**
+ * Returns the pod ordinals of the workers to which the ring configuration assigns at least one partition
+ * replica.
+ */
 export function replicaHostOrdinals(names: ObjectNames, ring: RingRecord | null): Set<number> {
   const ids = new Set<WorkerId>();
   for (const { primary, voters, learners } of ring?.partitions ?? []) {

@@ -50,7 +50,8 @@ function firstLine(text: string): string {
 }
 
 /**
- * Returns the time since the pod became unready. Its age is unsuitable: an old pod may miss a probe briefly.
+ * Returns the milliseconds since the pod became unready. The pod's age is not used, because a long-running
+ * pod may fail a probe only briefly.
  */
 function unreadyMs(pod: Pod, wallMs: number): number {
   const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');

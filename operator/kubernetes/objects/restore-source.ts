@@ -22,7 +22,9 @@ export interface RestoreSource {
   identitySecret: string;
 }
 
-/** Returns the source of `spec.restore`, or null if it specifies none. */
+/**
+ * Returns the backup location and Secrets that `spec.restore` specifies, or null if it specifies no backup.
+ */
 export function toRestoreSource(
   { restore = {}, backup }: ClusterSpecFields,
   cluster: string,
@@ -43,8 +45,8 @@ export function toRestoreSource(
 }
 
 /**
- * Returns the problems of a KvorumCluster that only prevent its creation. `restore` has no effect later, so
- * it must not stop an existing cluster.
+ * Returns the validation errors in `spec.restore`. They only block the creation of a cluster: the field has
+ * no effect afterwards, so it must not block an existing cluster.
  */
 export function validateForCreation(object: ApiObject): string[] {
   const { restore } = withCurrentNames('kvorumclusters', object).spec;

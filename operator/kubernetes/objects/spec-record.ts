@@ -18,16 +18,22 @@ export interface SpecRecord {
   /** The UID of the KvorumCluster that `spec` was read from. */
   uid: string;
   generation: number;
-  /** The schema revision of the marker that the object had. */
+  /** The CRD schema revision in the object's status marker at the time when the spec was saved. */
   revision: number;
   spec: Fields;
-  /** Pruned values that stay in effect until the spec sets them again, by path, such as `backup.target`. */
+  /**
+   * Spec values that an outdated CRD removed, by path, such as `backup.target`. They stay in effect until the
+   * spec sets them again.
+   */
   retained: Fields;
 }
 
 export const emptySpecRecord: SpecRecord = { uid: '', generation: 0, revision: 0, spec: {}, retained: {} };
 
-/** Optional fields whose absence is always accepted. */
+/**
+ * Optional spec fields that are never filled in from the saved spec, even if an outdated CRD may have removed
+ * them.
+ */
 const neverRetained = new Set([
   // This field authorizes an unsafe operation.
   'acceptDataLoss',
@@ -38,7 +44,10 @@ const neverRetained = new Set([
   ...['pod.priorityClassName', 'pod.tolerations', 'pod.affinity'],
 ]);
 
-/** Returns the part of a status that marks an object as checked against `record` under `revision`. */
+/**
+ * Returns the status marker that shows that a KvorumCluster was compared with its saved spec (`record`) under
+ * the CRD schema revision `revision`.
+ */
 export function schemaMarker(revision: number, record: SpecRecord): { schema: Record<string, boolean> } {
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
 }
@@ -51,7 +60,7 @@ function statusOf(object: ApiObject): Fields {
   return asObject(asObject(object).status);
 }
 
-/** Returns the recorded values, by path, that pruning may have removed from `object`. */
+/** Returns the values in the saved spec that an outdated CRD may have removed from `object`, by path. */
 function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number): Fields {
   const { schema, observedGeneration } = statusOf(object);
   if (hasSchemaMarker(object, revision) || hasSchemaMarker(object, record.revision))
@@ -62,9 +71,9 @@ function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number)
 }
 
 /**
- * Returns the record after reading `object`.
+ * Returns the saved copy of the spec, updated from a newly read KvorumCluster.
  *
- * @param revision - The schema revision of this operator.
+ * @param revision - The CRD schema revision of this operator.
  */
 export function updateSpecRecord(previous: SpecRecord, object: ApiObject, revision: number): SpecRecord {
   const spec = specOf(object);
@@ -77,7 +86,10 @@ export function updateSpecRecord(previous: SpecRecord, object: ApiObject, revisi
   return { uid: uidOf(object), generation, revision, spec, retained };
 }
 
-/** Returns the spec to act on. `record` must have been updated with `object`. */
+/**
+ * Returns the spec of `object`, with the fields that an outdated CRD removed filled in from `record`.
+ * `record` must already have been updated with `object`.
+ */
 export function effectiveSpec(record: SpecRecord, object: ApiObject): Fields {
   // Prefer the recorded copy of an unchanged spec: an older CRD also adds its own defaults.
   const isUnchanged = record.uid === uidOf(object) && record.generation === object.metadata?.generation;
@@ -89,12 +101,18 @@ export function effectiveSpec(record: SpecRecord, object: ApiObject): Fields {
   return spec;
 }
 
-/** Uses current names, so that replacing a field by its other name is not mistaken for pruning. */
+/**
+ * Returns the spec of `object` with deprecated field names replaced, so that switching a field to its other
+ * name is not mistaken for its removal by an outdated CRD.
+ */
 function specOf(object: ApiObject): Fields {
   return withCurrentNames('kvorumclusters', object).spec;
 }
 
-/** Compares two levels only. Deeper members can be alternatives, such as the kinds of backup target. */
+/**
+ * Returns the fields of `complete` that `spec` lacks. Only two levels are compared, because deeper fields can
+ * be mutually exclusive alternatives, such as the kinds of backup target.
+ */
 function missingFields(complete: Fields, spec: Fields): Fields {
   const candidates = Object.entries(complete).flatMap(([name, value]): [string, unknown][] => [
     [name, value],
@@ -119,7 +137,7 @@ function isMissing(spec: Fields, path: string): boolean {
   return value === undefined || (path === 'backup.target' && Object.keys(asObject(value)).length === 0);
 }
 
-/** Parses a stored record. If it is malformed, returns the empty record. */
+/** Parses the saved copy of a spec. Returns an empty `SpecRecord` if the text is malformed. */
 export function parseSpecRecord(text: string): SpecRecord {
   let fields: Fields;
   try {

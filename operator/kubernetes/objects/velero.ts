@@ -23,8 +23,9 @@ export const restoredByVeleroMessage =
   'This object was restored by Velero and is not run again. Create a new object to repeat the operation.';
 
 /**
- * Whether Velero restored the object and it has no status. Velero does not restore statuses, so a request
- * that completed long ago looks new, and running it again could overwrite current values with old ones.
+ * Whether Velero recreated the object and it has no status. Velero does not restore statuses, so a backup or
+ * restore that completed long ago looks new. Running such a restore again could overwrite current values with
+ * old ones.
  */
 export function isRestoredByVelero(object: ApiObject): boolean {
   const { phase } = ((object as { status?: unknown }).status ?? {}) as { phase?: unknown };

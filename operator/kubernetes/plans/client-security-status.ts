@@ -1,4 +1,7 @@
-/** Describes how the client port is insecure, and how to secure it, for the `Secured` condition. */
+/**
+ * Builds the explanation in the `Secured` condition when the client port lacks authentication or TLS,
+ * including how to fix it.
+ */
 import { parseAccessStatus } from '../access/access-status.js';
 import type { ObservedState } from '../objects/observed-state.js';
 

@@ -98,8 +98,8 @@ function planDisruptionBudget(
 }
 
 /**
- * Returns the highest pod ordinal plus one, including terminating pods. Clients can reach a removed worker
- * for as long as it runs, and it can serve them only while the other workers still communicate with it.
+ * Returns the highest worker pod ordinal plus one. Terminating pods are included: clients can reach a removed
+ * worker until it exits, and it can serve them only if the other workers still communicate with it.
  */
 function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
   return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));
@@ -119,9 +119,9 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
 }
 
 /**
- * Decides whether the worker pods get access to the restore source, which they need until the cluster has
- * been created. While it is unknown whether a ring exists, the template is left unchanged, because each
- * change restarts all pods.
+ * Decides whether the worker pods get access to the backup named in `spec.restore`, which they need only
+ * until the cluster has been created. While it is unknown whether it has been created, the pod template is
+ * left unchanged, because each change restarts all pods.
  */
 export function planRestore({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
   const { restore } = cluster.spec;

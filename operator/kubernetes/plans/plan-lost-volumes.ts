@@ -17,8 +17,8 @@ export interface LostVolume {
 }
 
 /**
- * Set by the scheduler on PVCs that are provisioned when their pod is first scheduled. PVCs of network disks
- * have it too, so the PersistentVolume's node affinity is checked before the PVC is deleted.
+ * The PVC annotation in which the scheduler records the node for which the volume was provisioned. PVCs of
+ * network disks have it too, so the PersistentVolume's node affinity is also checked before a PVC is deleted.
  */
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 const graceMs = 15_000;

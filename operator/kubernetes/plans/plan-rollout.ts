@@ -30,7 +30,7 @@ export type RolloutStep =
 export interface RolloutPlan {
   /** The worker that is being restarted, if any. */
   restarting: WorkerId | null;
-  /** Whether that worker should hand over its primaries. */
+  /** Whether the worker that is being restarted should hand over the partitions that it leads. */
   shouldHandOver: boolean;
   steps: RolloutStep[];
   outdated: WorkerId[];
@@ -168,7 +168,8 @@ function deletePodStep(worker: ObservedWorker): RolloutStep {
 }
 
 /**
- * Whether the worker is down, so that deleting its pod is safe. The controller and the kubelet must agree.
+ * Whether both the controller and the kubelet report the worker as down, in which case deleting its pod is
+ * safe.
  */
 function isDown({ podReady, markedNotReady: withdrawn, terminating, worker }: ObservedWorker): boolean {
   if (podReady || withdrawn || terminating) return false;
@@ -188,7 +189,8 @@ function findDeletionBlocker(
 }
 
 /**
- * Returns the first unmet health condition of `workers`, ignoring outdated pods, or '' if all are healthy.
+ * Returns a description of the first health check that `workers` fail, or '' if all are healthy. Running an
+ * outdated pod template does not count as a failure.
  */
 function findHealthBlocker(view: ObservedCluster, workers: readonly ObservedWorker[]): string {
   for (const { id, pod, podReady, terminating } of workers) {

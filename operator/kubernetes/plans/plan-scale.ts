@@ -1,6 +1,6 @@
 /**
- * Plans the size of the StatefulSet and the workers to remove. It scales down only past workers that have no
- * replicas; the others are drained first. While the replica placement is unknown, no worker is removed.
+ * Plans the size of the workers' StatefulSet. A scale-down removes a worker only once it stores no partition
+ * replicas, so workers are drained first. While the placement of replicas is unknown, no worker is removed.
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
@@ -16,7 +16,9 @@ export interface ScalePlan {
   /** The desired number of workers; never less than the replication factor. */
   wanted: number;
   replicas: number;
-  /** Whether this is a scale-down, which requires reloading the ring before it is applied. */
+  /**
+   * Whether this is a scale-down. If so, the ring configuration must be reloaded before the plan is applied.
+   */
   shrinks: boolean;
   /** The workers to drain. */
   leaving: WorkerId[];
@@ -42,7 +44,9 @@ export function planScale(
   return { wanted, replicas: needed, shrinks: needed < currentReplicas, leaving };
 }
 
-/** Returns the number of workers needed to cover the PVCs of a previous installation. */
+/**
+ * Returns the number of workers that are needed so that every PVC left by a previous installation is mounted.
+ */
 function volumeCount({ claims }: ObservedState, { names }: ObservedCluster): number {
   const ordinals = claims.map((claim) => {
     const name = nameOf(claim);

@@ -11,7 +11,10 @@ import { formatLabelSelector, workerSelector } from '../objects/object-names.js'
 import { asObject, limitDepth } from '../objects/untrusted-fields.js';
 import { formatTime } from '../../timestamps.js';
 
-/** The counts that the CRD defines. The API server would prune any other field, causing endless rewrites. */
+/**
+ * The partition counts that the CRD defines for the status. The API server would drop any other field, and
+ * the operator would then rewrite the status endlessly.
+ */
 type ReportedCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
 
 export interface KvorumClusterStatus {
@@ -29,7 +32,10 @@ export interface KvorumClusterStatus {
   conditions: Required<Condition>[];
 }
 
-/** Returns the new status, or null to keep the existing one while the controller has not settled. */
+/**
+ * Returns the new status of the KvorumCluster. Returns null, which keeps the existing status, while a newly
+ * started controller is still waiting for the workers' first heartbeats.
+ */
 export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | null {
   const { observation, view, scale } = input;
   const { cluster, controller } = observation;
@@ -83,7 +89,10 @@ export function sameStatus(status: object, before: unknown): boolean {
   return canonical(status) === canonical(before);
 }
 
-/** Returns the part of a status that {@link planStatus} produces. The other fields are written separately. */
+/**
+ * Returns only the fields of a KvorumCluster status that {@link planStatus} produces. Other fields, such as
+ * `access`, are written separately.
+ */
 export function withoutAccess(status: unknown): unknown {
   const { access: _access, schema: _schema, ...others } = asObject(status);
   return others;

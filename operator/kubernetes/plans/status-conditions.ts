@@ -155,14 +155,18 @@ function describeMissingKey({ keyProblem }: ObservedState): string {
   return `No workers are started or restarted until the cluster key is available: ${keyProblem}`;
 }
 
-/** Describes a low replication factor: the spec is met, but losing a worker may lose data or block writes. */
+/**
+ * Returns the warning for a cluster whose replication factor is so low that losing a worker may lose data or
+ * block writes.
+ */
 function describeLowReplication({ replicationFactor }: RingRecord): string {
   return `each partition has only ${replicationFactor === 1 ? '1 replica' : `${replicationFactor} replicas`}`;
 }
 
 /**
- * Whether the worker is still joining and has no replicas. A worker that existed before is reported as `lost`
- * until its new pod sends a heartbeat, so a new pod that is not broken counts as joining.
+ * Whether a worker is still joining the cluster and stores no replicas. The controller reports a previously
+ * known worker as `lost` until its new pod sends a heartbeat, so any new pod that is not broken counts as
+ * joining.
  */
 function isJoining(view: ObservedWorker, wallMs: number): boolean {
   const { hasReplicas, worker, pod, terminating } = view;

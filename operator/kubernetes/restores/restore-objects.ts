@@ -18,14 +18,16 @@ export interface KvorumRestore {
   uid: string;
   cluster: string;
   createdAtMs: number;
-  /** ID of the source cluster; '' for this cluster. */
+  /** ID of the cluster that the backup was taken from; '' for this cluster. */
   sourceCluster: string;
   backup: string;
   atMs: number | null;
   prefix: string;
   existing: 'keep' | 'replace';
   isDryRun: boolean;
-  /** Whether Velero restored this object, which means that the restore already ran. */
+  /**
+   * Whether Velero recreated this KvorumRestore object. If so, the restore that it requests has already run.
+   */
   isFromVelero: boolean;
   /** Why the spec is invalid; '' if it is valid. */
   problem: string;

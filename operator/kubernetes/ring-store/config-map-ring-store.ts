@@ -24,14 +24,18 @@ export interface ConfigMapRingStoreOptions {
   name: string;
   labels: Record<string, string>;
   annotations?: Record<string, string>;
-  /** Owner of the ConfigMap. Deleting the owner garbage-collects the ring. */
+  /**
+   * The owner reference of the ConfigMap. When that object is deleted, Kubernetes garbage-collects the ring
+   * configuration.
+   */
   owner: OwnerReference;
   timeoutMs: number;
 }
 
 export class ConfigMapRingStore implements RingStore {
   /**
-   * The last decoded ring. Unchanged contents yield the same object, which callers need not process again.
+   * Cache of the last decoded ring configuration. Unchanged ConfigMap contents yield the same object, so
+   * callers can skip processing it again.
    */
   private decoded: { contents: string; ring: DecodedRing } | null = null;
 
@@ -75,7 +79,10 @@ export class ConfigMapRingStore implements RingStore {
     return this.adopt(ring, revision);
   }
 
-  /** Decodes the ring, using the cache if the contents are unchanged. Throws if they are invalid. */
+  /**
+   * Decodes the ring configuration in a ConfigMap, using the cache if the contents are unchanged. Throws if
+   * they are invalid.
+   */
   private decode({ data, binaryData }: ConfigMap): DecodedRing {
     const contents = JSON.stringify({ data, binaryData });
     if (this.decoded?.contents !== contents) {

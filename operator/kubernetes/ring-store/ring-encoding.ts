@@ -1,6 +1,7 @@
 /**
- * Encodes the ring as the contents of a ConfigMap. A small ring is stored as JSON that is readable with
- * kubectl. A larger one is gzipped, because an object is limited to 1 MiB and every update sends all of it.
+ * Encodes the ring configuration as the contents of a ConfigMap. A small one is stored as JSON that is
+ * readable with kubectl. A larger one is gzipped, because a ConfigMap is limited to 1 MiB and every update
+ * sends all of it.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { parseRing, toPersistedRing } from '../../../core/ring/ring-json.js';
@@ -10,7 +11,7 @@ import type { ConfigMap } from '../api/api-objects.js';
 
 const plainKey = 'ring.json';
 const packedKey = 'ring.json.gz';
-/** Maximum size of a ring that is stored uncompressed. */
+/** Maximum size of a ring configuration that is stored uncompressed, in bytes. */
 export const maxUncompressedBytes = 256 * 1024;
 const maxUnpackedBytes = 64 * 1024 * 1024;
 
@@ -31,7 +32,10 @@ export function encodeRingContents({ record, notes }: DecodedRing): RingContents
   return { data: metadataEntry, binaryData: { [packedKey]: gzipSync(json).toString('base64') } };
 }
 
-/** Decodes the ring and its metadata. Throws a descriptive error if the ring is invalid. */
+/**
+ * Decodes the ring configuration and its metadata from the contents of a ConfigMap. Throws a descriptive
+ * error if the configuration is invalid.
+ */
 export function decodeRingContents(contents: RingContents): DecodedRing {
   const plain = contents.data?.[plainKey];
   const packed = contents.binaryData?.[packedKey];
@@ -42,7 +46,10 @@ export function decodeRingContents(contents: RingContents): DecodedRing {
   return { record, notes: parseMetadata(contents.data?.[notesKey]) };
 }
 
-/** Parses the ring's metadata. The ring does not depend on it, so malformed metadata is treated as absent. */
+/**
+ * Parses the metadata that is stored with the ring configuration. It is not essential, so malformed metadata
+ * is treated as absent.
+ */
 function parseMetadata(json: string | undefined): RingMetadata | null {
   try {
     return json === undefined ? null : parseRingMetadata(JSON.parse(json));

@@ -1,4 +1,7 @@
-/** Status schema of the KvorumAccess resource. Workers parse its spec too, so that is in `platform/access`. */
+/**
+ * Schema of the status of a KvorumAccess. The schema of its spec is in `platform/access`, because workers use
+ * it too.
+ */
 import { z } from 'zod';
 import { conditions, count } from './fields.js';
 

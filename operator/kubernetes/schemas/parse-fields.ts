@@ -44,8 +44,8 @@ export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFiel
 }
 
 /**
- * Marks the field at `path` as removed, or its parent if the field is required and missing. Returns false if
- * `parent` itself lacks the field.
+ * Marks the invalid field at a path for removal. If the error is a missing required field, marks the object
+ * that should contain it instead. Returns false if that object is `parent` itself.
  */
 function remove(parent: Fields, [step, ...rest]: readonly PropertyKey[]): boolean {
   const name = String(step);

@@ -13,7 +13,10 @@ interface Rename {
   previous: string;
   /** The previous spelling of enum values, by current value. */
   values?: Record<string, string>;
-  /** Whether the previous name had a default. Existing objects then have it, so the CRD allows both names. */
+  /**
+   * Whether the CRD had a default for the field under its previous name. If so, existing objects contain that
+   * name, and the CRD must allow both names to be set together.
+   */
   hadDefault?: boolean;
 }
 
