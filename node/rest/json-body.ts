@@ -12,11 +12,14 @@ const depthMax = 4;
 export function parseJson(body: Uint8Array): unknown {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
   if (!isUtf8(bytes))
-    throw malformedBody(invalidFieldOf(bytes), 'it is not valid UTF-8; send binary values as valueBase64');
+    throw malformedBody(
+      invalidFieldOf(bytes),
+      'the text is not valid UTF-8; send binary values as valueBase64',
+    );
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (error) {
-    throw malformedBody('the body', `it is not JSON (${(error as Error).message})`);
+    throw malformedBody('the body', `the content is not JSON (${(error as Error).message})`);
   }
 }
 

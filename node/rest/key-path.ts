@@ -72,18 +72,18 @@ export function parseRequestKey(
 ): Buffer {
   const inQuery = parameters.size === 0 ? undefined : parameters.get('key');
   if (path.length >= prefix.length) {
-    if (inQuery !== undefined) throw malformedKey('specify it in the path or in ?key=, not in both');
+    if (inQuery !== undefined) throw malformedKey('specify the key in the path or in ?key=, not in both');
     return parseKey(path, maxKeyBytes, prefix);
   }
-  if (inQuery === undefined) throw malformedKey('it is missing; specify it in the path or in ?key=');
-  if (inQuery === '') throw malformedKey('it is empty');
+  if (inQuery === undefined) throw malformedKey('the key is missing; specify it in the path or in ?key=');
+  if (inQuery === '') throw malformedKey('the key is empty');
   return validateKey(Buffer.from(inQuery), maxKeyBytes);
 }
 
 /** Decodes the key that follows `prefix` in a path. Throws `malformed-key`. */
 export function parseKey(path: string, maxKeyBytes: number, prefix = kvPrefix): Buffer {
   const encoded = path.slice(prefix.length);
-  if (encoded.length === 0) throw malformedKey('it is empty');
+  if (encoded.length === 0) throw malformedKey('the key is empty');
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');
   // A byte takes at most three characters, so longer input can be rejected without decoding.
   if (encoded.length > 3 * maxKeyBytes)
@@ -97,8 +97,8 @@ export function parseKey(path: string, maxKeyBytes: number, prefix = kvPrefix): 
 export function validateKey(key: Buffer, maxKeyBytes: number): Buffer {
   if (key.length > maxKeyBytes)
     throw malformedKey(`it is ${key.length} bytes long, ${maxKeyBytes} are allowed (--max-key-bytes)`);
-  if (key.includes(0)) throw malformedKey('it contains a zero byte');
-  if (!isUtf8(key)) throw malformedKey('it is not UTF-8');
+  if (key.includes(0)) throw malformedKey('the key contains a zero byte');
+  if (!isUtf8(key)) throw malformedKey('the key is not UTF-8');
   return key;
 }
 

@@ -167,13 +167,16 @@ function parseStored(text: string): Stored {
   try {
     document = JSON.parse(text);
   } catch {
-    throw new RingJsonError('it is not JSON');
+    throw new RingJsonError('the ring file is not JSON');
   }
-  if (typeof document !== 'object' || document === null) throw new RingJsonError('it is not an object');
+  if (typeof document !== 'object' || document === null)
+    throw new RingJsonError('the content of the ring file is not an object');
   const { revision, checksum, ring, notes, notesChecksum } = document as Record<string, unknown>;
-  if (typeof revision !== 'string' || revision === '') throw new RingJsonError('it has no revision');
+  if (typeof revision !== 'string' || revision === '')
+    throw new RingJsonError('the ring file has no revision');
   const record = parseRingJson(ring);
-  if (checksum !== checksumOf(formatRing(record))) throw new RingJsonError('its checksum does not match');
+  if (checksum !== checksumOf(formatRing(record)))
+    throw new RingJsonError('the stored checksum does not match the ring configuration');
   // Discard corrupt metadata, which could make a healthy replica ineligible to vote. Without metadata, the
   // controller queries the workers again.
   const isMetadataValid = notesChecksum === checksumOf(JSON.stringify(notes));

@@ -110,7 +110,11 @@ export class TcpWorkerConnections implements WorkerConnections {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       // The relaying worker did not decode the payload, so its own connection is not at fault.
-      this.options.logger.warn('relayed report cannot be read', { via, worker, reason: error.message });
+      this.options.logger.warn('cannot decode a worker report that another worker relayed', {
+        via,
+        worker,
+        reason: error.message,
+      });
       return;
     }
     if (report.type !== 'relayed') this.inbox().workerReport(worker, report, via);
@@ -119,6 +123,6 @@ export class TcpWorkerConnections implements WorkerConnections {
   private cannotEncode(worker: WorkerId, request: ControlRequest, error: unknown): void {
     if (!(error instanceof WireError)) throw error;
     const fields = { worker, type: request.type, reason: error.message };
-    this.options.logger.error('request cannot be encoded', fields);
+    this.options.logger.error('cannot encode a request to a worker', fields);
   }
 }

@@ -88,7 +88,7 @@ export function parsePolicy(text: string): ParsedPolicy {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw new AccessDocumentError('the document is not valid JSON', { cause: error });
+    throw new AccessDocumentError('the access policy is not valid JSON', { cause: error });
   }
   const document = parseWith(z.looseObject({}), value);
   const skipped: string[] = [];

@@ -179,7 +179,11 @@ function index(workerId: string): object {
 }
 
 function parseSlot(text = '0'): number {
-  if (!/^\d{1,15}$/.test(text)) throw new KvorumError('malformed-query', 'since must be a time slot number');
+  if (!/^\d{1,15}$/.test(text))
+    throw new KvorumError(
+      'malformed-query',
+      'the since parameter must be the number of a statistics interval',
+    );
   return Number(text);
 }
 

@@ -136,10 +136,12 @@ export class ChunkedBody implements Body {
   private pushLine(bytes: Buffer, from: number): number {
     const newline = bytes.indexOf(0x0a, from);
     const end = newline < 0 ? bytes.length : newline + 1;
-    if (this.line.length + end - from > lineBytesMax) throw malformed('a line is too long');
+    if (this.line.length + end - from > lineBytesMax)
+      throw malformed('a chunk size line or trailer line is too long');
     this.line += bytes.toString('latin1', from, end);
     if (newline >= 0) {
-      if (!this.line.endsWith('\r\n')) throw malformed('a line does not end in CRLF');
+      if (!this.line.endsWith('\r\n'))
+        throw malformed('a chunk size line or trailer line does not end in CRLF');
       const line = this.line.slice(0, -2);
       this.line = '';
       this.endLine(line);
@@ -162,7 +164,7 @@ export class ChunkedBody implements Body {
     } else {
       this.trailerLines += 1;
       if (this.trailerLines > trailerLinesMax || !trailerField.test(line))
-        throw malformed('its trailer is malformed or too long');
+        throw malformed('the trailer section is malformed or too long');
     }
   }
 }

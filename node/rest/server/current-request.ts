@@ -140,7 +140,7 @@ export class CurrentRequest implements AuthContext, Caller {
 
   perform(route: ServedRoute, body: Uint8Array, respond: Respond): void {
     let { apiRequest } = this;
-    if (apiRequest === null) throw new Error('no request was accepted');
+    if (apiRequest === null) throw new Error('the connection has no accepted request to execute');
     if (this.verification !== null) {
       const pending = apiRequest;
       this.verification

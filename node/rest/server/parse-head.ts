@@ -34,7 +34,7 @@ export function parseHead(text: string, fieldsMax: number): ParsedHead {
   }
   // HTTP/1.1 requires Host, and duplicates could be interpreted differently by a proxy.
   if (fields.hosts > 1 || (fields.hosts === 0 && parsed.isVersion11))
-    throw malformed('there must be exactly one Host');
+    throw malformed('there must be exactly one Host header');
   if (parsed.head.isChunked && !parsed.isVersion11)
     throw malformed('HTTP/1.0 does not support Transfer-Encoding');
   checkFraming(parsed.head);
@@ -58,8 +58,9 @@ function parseRequestLine(line: string): { head: RequestHead; isVersion11: boole
   const method = line.slice(0, afterMethod);
   const target = line.slice(afterMethod + 1, afterTarget);
   const version = line.slice(afterTarget + 1);
-  if (!token.test(method)) throw malformed('the method is not a token');
-  if (target === '' || notInTarget.test(target)) throw malformed('the target is empty or contains a space');
+  if (!token.test(method)) throw malformed('the HTTP method is not a valid token');
+  if (target === '' || notInTarget.test(target))
+    throw malformed('the request target is empty or contains a space');
   if (version !== 'HTTP/1.1' && version !== 'HTTP/1.0') {
     if (!/^HTTP\/\d\.\d$/.test(version)) throw malformed('the request line does not end in a version');
     throw new KvorumError('http-version-not-supported', 'Only HTTP/1.0 and HTTP/1.1 are supported.');

@@ -124,7 +124,7 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
   const [first] = keys;
-  if (first === undefined) throw malformedBody('the body', 'it must specify at least one key');
+  if (first === undefined) throw malformedBody('the body', 'a transaction must specify at least one key');
   const tag = hashTagOf(first);
   if (
     new Set(keys.map(toKeyString)).size > 1 &&

@@ -273,7 +273,11 @@ export class AccessReconciler {
   private isWritten(response: ApiResponse, resource: Resource, name: string): boolean {
     const isStale = response.type === 'refused' && (response.status === 409 || response.status === 404);
     if (response.type !== 'done' && !isStale)
-      this.options.warn('cannot write the status', { resource, name, reason: describeApiFailure(response) });
+      this.options.warn('cannot write the access policy status', {
+        resource,
+        name,
+        reason: describeApiFailure(response),
+      });
     return response.type === 'done';
   }
 }
