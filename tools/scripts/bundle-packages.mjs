@@ -7,10 +7,10 @@ import { bundle } from './package-bundle.mjs';
 
 const compiled = path.resolve('dist');
 const target = path.join(compiled, 'packages');
-const packageImport = /^import (\{[^}]+\}|\w+) from "([^."][^"]*)";$/gm;
+const packageImport = /^import (\{[^}]+\}|\* as \w+|\w+) from "([^."][^"]*)";$/gm;
 const isBundled = (name) => !name.startsWith('node:') && name !== 'better-sqlite3';
 
-/** Imported names by package. */
+/** Imported names by package. `*` stands for a namespace import. */
 const used = new Map();
 for (const name of readdirSync(compiled, { recursive: true })) {
   // Code in ui/ runs in the browser, which is served the original packages.
@@ -21,7 +21,7 @@ for (const name of readdirSync(compiled, { recursive: true })) {
     if (!isBundled(from)) return line;
     const names = bindings.startsWith('{')
       ? bindings.replace(/\sas\s\w+|[{}\s]/g, '').split(',')
-      : ['default'];
+      : [bindings.startsWith('*') ? '*' : 'default'];
     used.set(from, new Set([...(used.get(from) ?? []), ...names.filter((one) => one !== '')]));
     return `import ${bindings} from '${path.relative(path.dirname(file), bundleOf(from))}';`;
   });
@@ -34,7 +34,8 @@ function bundleOf(name) {
 
 mkdirSync(target);
 for (const [name, names] of used) {
-  writeFileSync(bundleOf(name), `export { ${[...names].join(', ')} } from '${name}';\n`);
+  const exports = [...names].map((one) => `export ${one === '*' ? one : `{ ${one} }`} from '${name}';\n`);
+  writeFileSync(bundleOf(name), exports.join(''));
 }
 const licenses = await bundle({
   entryPoints: [...used.keys()].map(bundleOf),
