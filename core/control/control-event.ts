@@ -1,6 +1,6 @@
 /**
  * Input events and output effects of the controller state machine. The controller process converts the
- * results of its ports into events and executes the effects. The simulator runs the same code.
+ * results of its I/O into events, and executes the effects. The simulator runs the same state machine.
  */
 import type { LogFields } from '../log-event.js';
 import type { ConsistentCutOutcome } from '../backup/consistent-cut-coordinator.js';
@@ -16,26 +16,33 @@ export type RingLoadOutcome =
   | { status: 'failed'; reason: string };
 
 /**
- * Result of a compare-and-swap on the ring. With `unknown` (no or an ambiguous response) it may have applied.
+ * Result of a compare-and-swap on the persisted ring configuration. `unknown` means that the response was
+ * missing or ambiguous, so the update may or may not have been applied.
  */
 export type RingUpdateOutcome =
   { status: 'swapped'; revision: string } | { status: 'conflict' } | { status: 'unknown'; reason: string };
 
-/** Result of a probe. `refused`: connection refused. `silent`: timeout, or a different process responded. */
+/**
+ * Result of a liveness probe of a worker. `refused` means that the connection was refused. `silent` means
+ * that the probe timed out, or that a different process responded.
+ */
 export type ProbeOutcome = 'answered' | 'refused' | 'silent';
 
-/** A worker that should exist, from the local configuration or the StatefulSet and its pods. */
+/**
+ * A worker that should be part of the cluster, according to the local configuration or to the StatefulSet and
+ * its pods.
+ */
 export interface ExpectedWorker {
   id: WorkerId;
   host: string;
   peerPort: number;
   clientPort: number;
-  /** Clients must use TLS. */
+  /** Whether clients must use TLS to connect to the worker. */
   isSecure?: boolean;
   zone: string;
   /**
-   * Readiness according to the platform (pod readiness), or null if it reports none. It can raise a
-   * suspicion, but never proves a failure.
+   * Whether the worker's pod is ready, or null if the platform does not report readiness. The failure
+   * detector probes a worker that is not ready, but never declares it dead for that reason alone.
    */
   ready: boolean | null;
   /** Desired state. `restart` moves the worker's primaries elsewhere, and `remove` moves all its replicas. */

@@ -26,9 +26,15 @@ import { arePromisesChecked, isWorkerUp, WorkerDirectory } from './workers/worke
 export interface ControllerMachineOptions extends ConfiguredTopology {
   id: string;
   home: string;
-  /** Returns the token that confirms data loss, or '' if none is set. See `planning/unsafe-recovery.ts`. */
+  /**
+   * Returns the token that an administrator has set to confirm a data loss, or '' if none is set. See
+   * `planning/unsafe-recovery.ts`.
+   */
   confirmedLossToken?: () => string;
-  /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
+  /**
+   * The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`. '' starts an empty
+   * cluster.
+   */
   restore?: string;
   /** Stats to update. Defaults to a new instance. */
   stats?: ControllerStats;

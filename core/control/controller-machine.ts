@@ -17,9 +17,11 @@ export class ControllerMachine {
   private readonly components: ControllerComponents;
   private readonly planner: Planner;
   private readonly workerEvents: WorkerEventHandler;
-  /** Describes what the controller is waiting for before it has a ring. */
+  /**
+   * Status text that describes what the controller is waiting for, while it has no ring configuration yet.
+   */
   private waitingFor = 'the ring store';
-  /** Callbacks waiting for the consistent cut in progress. */
+  /** Callbacks to call when the consistent cut (one log position per partition) in progress has finished. */
   private cutWaiters: ((outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void)[] = [];
 
   constructor(options: ControllerMachineOptions) {

@@ -33,8 +33,8 @@ export class PolicyPublisher {
   }
 
   /**
-   * Returns whether to send the policy to a worker. Every boot receives it once, even if it already has this
-   * version, as confirmation that no newer one exists.
+   * Returns whether the access policy should be sent to a worker now. A worker receives it once after every
+   * start, even if it already has this version, so that it knows that its copy is current.
    */
   private isDue(
     { liveness, runId, access, accessSentAt }: WorkerRecord,

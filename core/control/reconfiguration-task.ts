@@ -4,7 +4,7 @@ import type { ReplicaIdentity, WorkerId } from '../ring/ring-record.js';
 /** Kind of reconfiguration: first configuration, failover, primary handover (`move`) or voter replacement. */
 export type ReconfigurationKind = 'first' | 'failover' | 'move' | 'replace';
 
-/** A change of one partition's configuration. */
+/** A request from the planner to change one partition's primary or voters. */
 export interface ReconfigurationTask {
   partition: number;
   kind: ReconfigurationKind;
@@ -12,27 +12,36 @@ export interface ReconfigurationTask {
   /** Preferred leaders among equally up-to-date replicas, most preferred first. */
   preferred: WorkerId[];
   /**
-   * The voter change, or null if there is none. The joining voter has first caught up as a learner, unless
-   * that was impossible.
+   * The voters to remove and add, or null if the voters stay the same. The joining voter has normally caught
+   * up as a learner beforehand.
    */
   replacement: { leaving: ReplicaIdentity | null; joining: ReplicaIdentity | null } | null;
-  /** If not null, the live primary pauses writes until this replica has caught up with its log. */
+  /**
+   * The replica that must catch up before the reconfiguration proceeds. The primary pauses writes to let it
+   * do so. Null if writes are not paused.
+   */
   pauseFor: ReplicaIdentity | null;
   excluded: ReadonlySet<WorkerId>;
   /** Voters for the partition's first configuration, or null to use those in the ring. */
   initialMembers: ReplicaIdentity[] | null;
 }
 
-/** How a task ended. */
+/** Result of the reconfiguration of one partition. */
 export interface ReconfigurationOutcome {
   task: ReconfigurationTask;
   done: boolean;
-  /** Whether the result is as planned. A task can be `done` with a different leader than intended. */
+  /**
+   * Whether the reconfiguration produced the intended primary and voters. It can complete (`done`) with a
+   * different primary than intended.
+   */
   achieved: boolean;
   reason: string;
-  /** Whether responding stores had lost acknowledged writes. */
+  /** Whether the reconfiguration failed because the voters' disks had lost acknowledged writes. */
   lostData: boolean;
-  /** The chosen leader, if it failed to sync its peers. */
+  /**
+   * The worker that was selected as leader but failed to bring its followers in sync, or null if there was no
+   * such failure.
+   */
   failedLeader: WorkerId | null;
   tookMs: number;
   /** The allocated epoch, or 0 if none was allocated. */

@@ -21,7 +21,10 @@ export class WorkerRequests {
    * published.
    */
   publishedVersion = 0;
-  /** Whether the ring's addresses have matched the platform's at least once, which enables publishing. */
+  /**
+   * Whether the worker addresses in the ring configuration have matched the actual addresses at least once.
+   * The ring is not sent to workers before that.
+   */
   private addressesMatched = false;
   /** The serialized addresses of the last `connect` effect. */
   private connections = '';
@@ -43,7 +46,10 @@ export class WorkerRequests {
     this.emit({ type: 'connect', workers: addresses });
   }
 
-  /** Sends a request directly if connected, otherwise through a worker that reports a connection. */
+  /**
+   * Sends a request to a worker. If there is no direct connection, the request is relayed by another worker
+   * that is connected to it.
+   */
   send(worker: WorkerId, request: ControlRequest): void {
     const workerRecord = this.workers.get(worker);
     let via: WorkerId | null = null;
@@ -55,14 +61,20 @@ export class WorkerRequests {
     this.emit({ type: 'send', worker, via, request });
   }
 
-  /** Periodically requests a complete report, because a heartbeat with a change may have been lost. */
+  /**
+   * Periodically asks a worker to report all its replicas. Heartbeats contain only changes, and one may have
+   * been lost.
+   */
   refreshReport(worker: WorkerRecord, now: number): void {
     const { heartbeatIntervalMs } = this.limits;
     const pauseMs = worker.complete ? completeReportHeartbeats * heartbeatIntervalMs : heartbeatIntervalMs;
     if (now - worker.reportRequestedAt >= pauseMs) this.requestFullReport(worker, now);
   }
 
-  /** Requests the highest promise of a worker that is reachable only by relay, and so sends no heartbeats. */
+  /**
+   * Asks a worker for the highest epoch that it has promised. This is needed for a worker that is reachable
+   * only through another worker, because its heartbeats do not arrive.
+   */
   requestRing(worker: WorkerRecord, now: number): void {
     if (now - worker.reportRequestedAt < this.limits.heartbeatIntervalMs) return;
     worker.reportRequestedAt = now;

@@ -68,7 +68,10 @@ export class Heartbeat {
     this.context.deleted.clear();
   }
 
-  /** Sends the position of the local store to peers, so that they can detect a rollback of its disk. */
+  /**
+   * Sends the write position of this worker's local store to its peers, so that they can later detect whether
+   * its disk was rolled back.
+   */
   reportToPeers(): void {
     const { peers, eligibility } = this.context;
     const own = eligibility.ownStore();

@@ -134,8 +134,8 @@ export class PeerMessageRouter {
   }
 
   /**
-   * Persists a peer's boot on its first `append` or `ack`. A peer that takes part in replication is not
-   * running on a stale disk.
+   * Persists the boot count and run ID of a peer when it first takes part in replication, which shows that
+   * its disk has been verified. The record is used later to detect a rollback of that disk.
    */
   private recordBoot(from: WorkerId): void {
     const peer = this.context.peers.get(from);

@@ -14,8 +14,8 @@ import { isRuleEnabled } from '../safety-rules.js';
 import type { ReplicaContext, PeerState } from './state/replica-context.js';
 
 /**
- * Minimum interval between two sends of the same policy version to one peer, in milliseconds. The peer's
- * request may have crossed the response.
+ * Minimum interval between two sends of the same access policy version to one peer, in milliseconds. It
+ * avoids a duplicate when the peer asks for a policy that is already in transit.
  */
 const resendMs = 1_000;
 
@@ -31,8 +31,8 @@ export class PolicyReplicator {
   constructor(private readonly context: ReplicaContext) {}
 
   /**
-   * Initializes the holder with the policy found on disk, or null if there is none. Until this is called, all
-   * offered policies are ignored.
+   * Initializes the replicator with the access policy found on disk, or null if there is none. Policies
+   * received before this call are ignored.
    */
   open(found: SerializedPolicy | null): void {
     this.isEnabled = true;

@@ -2,8 +2,8 @@
  * The replica state machine of one worker, covering all its partitions. It consumes timestamped events and
  * returns effects; it accesses no clock, disk or socket. See `docs/architecture.md` for the protocol.
  *
- * Each public method that takes an `ClockReading` is one event. The caller runs the returned effects in order, and
- * calls `resume` when an asynchronous effect completes.
+ * Each public method that takes a `ClockReading` is one event. The caller runs the returned effects in order,
+ * and calls `resume` when an asynchronous effect completes.
  */
 import type { Limits } from '../limits.js';
 import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
@@ -68,7 +68,10 @@ export interface ReplicaMachineOptions {
 /** The deterministic state machine that makes all replication decisions of a worker. */
 export class ReplicaMachine {
   readonly context: ReplicaContext;
-  /** Queue state that must be loaded before a job can be delivered. */
+  /**
+   * Loads and caches the unclaimed jobs of queues. A queue must be loaded before one of its jobs can be
+   * delivered.
+   */
   readonly queues: QueueReader;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
@@ -95,7 +98,10 @@ export class ReplicaMachine {
     for (const run of recovered.peerRuns) context.peerBoots.remember(run);
   }
 
-  /** Handles the first event. `recovered` must be the value that was passed to the constructor. */
+  /**
+   * Starts the state machine from the state recovered from disk. `recovered` must be the value that was
+   * passed to the constructor.
+   */
   start(at: ClockReading, recovered: RecoveredLocalStore): Effect[] {
     return this.step(at, () => {
       const { context } = this;

@@ -60,8 +60,9 @@ export class DesiredPlacement {
   }
 
   /**
-   * Returns whether a worker is a voter in the ring but has not reported yet. It stays eligible meanwhile,
-   * because a controller that has just started has not received every worker's heartbeat.
+   * Returns whether a worker is a voter in the ring configuration but has not yet reported to this
+   * controller. Such a worker remains eligible for replicas, because a controller that has just started has
+   * not received every worker's heartbeat.
    */
   private isUnreportedVoter(record: RingRecord, worker: WorkerRecord, now: number): boolean {
     if (worker.storeId !== '' || worker.expected?.desiredState === 'remove') return false;
@@ -70,7 +71,10 @@ export class DesiredPlacement {
   }
 }
 
-/** Returns false for a worker that cannot read the ring's data format, and true until it has reported. */
+/**
+ * Returns whether a worker supports the cluster's data format. A worker that has not reported yet is assumed
+ * to support it.
+ */
 function canRead({ formatVersion }: RingRecord, worker: WorkerRecord): boolean {
   if (!isRuleEnabled('placement-needs-format-support')) return true;
   return worker.runId === '' || supportsDataFormat(worker, formatVersion);

@@ -27,12 +27,18 @@ export interface FailoverPlan {
 }
 
 export interface FailoverState {
-  /** Returns whether the pending attempt is this controller's own failed one, which needs no grace period. */
+  /**
+   * Returns whether the partition's unfinished reconfiguration was started or taken over by this controller,
+   * which may then retry it without a grace period.
+   */
   isOwnAttempt(partition: number, attempt: number): boolean;
   /** Returns whether the partition is in backoff after a recent failure. */
   isInBackoff(partition: number): boolean;
   excluded(partition: number): ReadonlySet<WorkerId>;
-  /** Grace period in which another controller's attempt is not interfered with. */
+  /**
+   * Time that another controller is given to finish its reconfiguration before this controller intervenes, in
+   * milliseconds.
+   */
   graceMs: number;
   /** The latest ring version that was sent to the workers. */
   publishedVersion: number;
@@ -135,7 +141,10 @@ function isPromisedHigher(view: PlannerInput, partition: number, record: Partiti
   });
 }
 
-/** Returns whether another controller's pending attempt is still within its grace period. */
+/**
+ * Returns whether another controller has started to reconfigure the partition, and is still within its grace
+ * period for finishing.
+ */
 function isForeignAttemptPending(
   view: PlannerInput,
   partition: number,
@@ -148,12 +157,15 @@ function isForeignAttemptPending(
 }
 
 /**
- * Returns whether to delay the failover of a primary that has missed heartbeats but may still be serving, in
- * which case the failover itself would cause the outage.
+ * Returns whether to delay the failover of a primary that has missed heartbeats but may still be serving
+ * clients. Failing over such a primary would itself cause an outage.
  *
- * That applies if its followers are still connected to it, or if the controller lost contact with all workers
- * and too few followers have since reported the primary as disconnected. It does not apply once a
- * reconfiguration is pending, and the delay is always limited.
+ * The failover is delayed for a limited time in two cases:
+ * - The followers are still connected to the primary.
+ * - The controller had lost contact with all workers, and too few followers have since reported the primary
+ *   as disconnected.
+ *
+ * There is no delay if a reconfiguration of the partition has already started.
  */
 function shouldWaitForPrimary(view: PlannerInput, record: PartitionRecord): boolean {
   const worker = view.workers.get(record.primary.id);
@@ -189,8 +201,8 @@ function failoverTask(
 }
 
 /**
- * Returns replacement voters for a partition without a configuration, or null if there are too few. Such a
- * partition has never been written to, so it may start on any stores.
+ * Selects new initial voters for a partition that has never had a primary, or returns null if too few workers
+ * are up. Such a partition has no data, so it can start on any workers.
  */
 function initialMembersOf(view: PlannerInput, partition: number, record: PartitionRecord) {
   if (isDataLossConfirmed(record)) return null;

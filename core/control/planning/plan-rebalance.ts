@@ -25,18 +25,22 @@ import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { isEligibleForRole, isWorkerUp } from '../workers/worker-directory.js';
 
 /**
- * Maximum number of partitions whose writes are paused at once. All of them stall if the controller fails at
- * that moment, and a larger batch takes longer.
+ * Maximum number of concurrent primary handovers. Each handover pauses the writes of its partition, so the
+ * limit bounds both the length of the pause and the number of partitions that stall if the controller fails.
  */
 export const maxConcurrentHandovers = 32;
 const balancingMovesMax = 8;
 /**
- * Delay before a full disk triggers a handover. Disks that fill up together are reported one by one. A
- * handover started in between may find no disk that can persist a promise, leaving its partitions without a
- * primary, even for reads, until space is freed.
+ * Delay between a primary reporting a full disk and the handover to another replica, in milliseconds.
+ *
+ * Disks often fill up together but are reported one by one. Without the delay, a handover could start when no
+ * replica can persist the new epoch. The partition would then have no primary, even for reads, until space is
+ * freed.
  */
 const diskFullMs = 1_000;
-/** Longer delay after a disk becomes full, for load-balancing handovers, which are not urgent. */
+/**
+ * Time for which load-balancing handovers are suspended after a voter's disk becomes full, in milliseconds.
+ */
 const diskFullBalanceDelayMs = 30_000;
 
 export function planHandovers(
@@ -95,7 +99,10 @@ function isOnlyPrimaryFull(view: PlannerInput, { primary, voters }: PartitionRec
   return countVotersWithSpace(view, voters) >= commitQuorum(voters.length);
 }
 
-/** Returns whether the worker's disk became full recently, in which case others may follow. */
+/**
+ * Returns whether the worker's disk became full recently, which suggests that other disks are about to fill
+ * up too.
+ */
 function isNewlyFull(view: PlannerInput, id: WorkerId): boolean {
   const worker = view.workers.get(id);
   return worker?.diskFull === true && view.now - worker.diskFullSince < diskFullBalanceDelayMs;

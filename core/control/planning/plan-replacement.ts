@@ -79,7 +79,10 @@ function urgency(need: VoterChange): number {
   return need.lost ? 0 : 1;
 }
 
-/** Returns why a voter will not return with the same identity, or '' if it still may. */
+/**
+ * Returns the reason why a voter is considered permanently lost (for example, its disk was replaced), or ''
+ * if the voter is up or may still return.
+ */
 export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): string {
   const worker = view.workers.get(voter.id);
   if (worker === undefined) return `${voter.id} is unknown`;
@@ -118,9 +121,11 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
 }
 
 /**
- * Plans a replacement for a partition that has a fence quorum but no majority, which happens when half of an
- * even number of voters is up. A fence quorum has every committed write, so a new replica can replace a lost
- * voter in the same reconfiguration, and is built during the sync. Returns null if that is not possible.
+ * Plans the replacement of a lost voter when exactly half of a partition's voters are up, or returns null if
+ * no replacement is possible.
+ *
+ * Half of the voters cannot commit, but they overlap every majority and so have every committed write. A
+ * single reconfiguration can therefore add a new voter and copy the data to it.
  */
 export function planEmergencyReplacement(
   view: PlannerInput,
@@ -138,7 +143,10 @@ export function planEmergencyReplacement(
   return lost === undefined || joining === null ? null : { leaving: lost, joining };
 }
 
-/** Returns a voter that is not in the desired placement. It is never the primary, which hands over first. */
+/**
+ * Selects a voter to remove because it is not in the desired placement, or returns null if there is none. The
+ * primary is never selected, because it must hand over its role first.
+ */
 function leavingVoter(
   view: PlannerInput,
   record: PartitionRecord,
@@ -265,13 +273,17 @@ function replacementTask(
 }
 
 /**
- * Returns whether a voter may be added: there are too few, or a single voter needs a second to hand over to.
+ * Returns whether a voter may be added to the partition without removing one. That is the case below the
+ * replication factor, and for a single voter, which needs a second one to hand over to.
  */
 function mayGrow(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.length < Math.max(2, view.record.replicationFactor);
 }
 
-/** Returns whether a task may start. It must neither remove the primary nor add more voters than desired. */
+/**
+ * Returns whether a planned reconfiguration may start. It must neither remove the primary nor add more voters
+ * than desired.
+ */
 export function canStartTask(view: PlannerInput, task: ReconfigurationTask): boolean {
   const record = view.record.partitions[task.partition];
   const replacement = task.replacement;

@@ -10,7 +10,7 @@ export class PlanSchedule {
   isUrgent = true;
   private isWanted = false;
   private plannedAt = -Infinity;
-  /** Whether the cluster is stable: no pending condition would change with the passage of time alone. */
+  /** Whether the cluster is stable, meaning that the planner is not waiting for any timeout to elapse. */
   isQuiet = false;
 
   constructor(private readonly heartbeatIntervalMs: number) {}

@@ -27,8 +27,9 @@ export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] 
 }
 
 /**
- * Revokes the vote of a retiring store that no partition needs, after which it is quarantined like any store
- * without a vote. Only one is selected, because each may be dispensable only while the others vote.
+ * Plans the command that revokes the voting rights of a local store that is due for replacement, provided
+ * that every partition has a quorum without it. The store is quarantined afterwards. At most one store is
+ * selected, because revoking two at once could break a quorum.
  */
 function planRevocation(view: PlannerInput): StorageCleanupCommand[] {
   const worker = view.workers
@@ -77,7 +78,10 @@ function planQuarantine(view: PlannerInput, worker: WorkerRecord): StorageCleanu
   return isDispensable(view, worker) ? { type: 'quarantine', storeId, runId, reason: distrustReason } : null;
 }
 
-/** Checks all partitions, because an outdated ring may omit some that the store belongs to. */
+/**
+ * Returns whether every partition has an in-sync quorum without the given local store. All partitions are
+ * checked, because an outdated ring configuration may not list all of the store's replicas.
+ */
 function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
   return view.record.partitions.every((record, partition) =>
     hasSyncedQuorumWithout(view, partition, record, store),
@@ -85,9 +89,11 @@ function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
 }
 
 /**
- * Plans the deletion of the oldest quarantined store when the disk is short of space. The worker's own
- * replicas are not counted, because they may be waiting for exactly that space. A store that may have unique
- * data is never deleted, and after a confirmed data loss that applies to all of them.
+ * Plans the deletion of a worker's oldest quarantined local store when its disk is short of space.
+ *
+ * Every partition must have an in-sync quorum on other workers, because this worker's replicas may be blocked
+ * by the lack of space. A store that may have the only copy of some data is never deleted. After a confirmed
+ * data loss, no store is deleted.
  */
 function planQuarantineDeletion(
   view: PlannerInput,
@@ -107,8 +113,8 @@ function planQuarantineDeletion(
 }
 
 /**
- * Returns whether a fence quorum of the other voters is up and synced in the ring's configuration or a later
- * attempt. It intersects every commit quorum, so together these voters have every committed write.
+ * Returns whether enough voters other than `without` are up and in sync with the current epoch (or a later
+ * one) to overlap every majority. If so, these voters together have every committed write.
  */
 function hasSyncedQuorumWithout(
   view: PlannerInput,

@@ -25,12 +25,13 @@ export interface PlannerInput {
   unsettled: boolean;
   /** Whether a data loss has ever been confirmed in this cluster. */
   hasLoss: boolean;
-  /** Returns the number of consecutive failed planned changes of the partition. */
+  /** Returns how many primary handovers or voter replacements of the partition have failed in a row. */
   moveFailures(partition: number): number;
   /** Returns whether the partition is being reconfigured. */
   isBusy(partition: number): boolean;
   /**
-   * Returns whether the partition is not reported in sync, although no replica has been down since it was.
+   * Returns whether the partition is in the short grace period after a planned change, in which all replicas
+   * are up but not yet reported in sync.
    */
   isSettling(partition: number): boolean;
   /** Returns whether a reconfiguration has just finished and the primary's next report is still pending. */
@@ -40,15 +41,21 @@ export interface PlannerInput {
    * available or merely failing over.
    */
   unavailableReason(partition: number): string;
-  /** Returns whether the partition's last failover failed because stores had lost acknowledged writes. */
+  /**
+   * Returns whether the partition's last failover failed because the voters' disks had lost acknowledged
+   * writes.
+   */
   hasLostData(partition: number): boolean;
-  /** Returns how long the condition `key` has held, that is, has been queried in every consecutive pass. */
+  /**
+   * Returns for how many milliseconds the condition named `key` has been true. Call it in every planning pass
+   * in which the condition is true, because a pass without a call resets the timer.
+   */
   lastsMs(key: string): number;
 }
 
 /**
- * After this many failures, a planned change proceeds without pausing writes, because the pause waits for
- * in-flight writes that may be unable to commit.
+ * Number of failures after which a handover or voter replacement is tried without pausing writes. Pausing
+ * waits for in-flight writes, so it keeps failing if those cannot commit.
  */
 const pauseFailuresMax = 2;
 
@@ -62,7 +69,9 @@ export function liveVoters(view: PlannerInput, record: PartitionRecord): Replica
   return record.voters.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
 }
 
-/** Returns whether enough voters are up to fence the partition and to sync a majority. */
+/**
+ * Returns whether a majority of the partition's voters is up, which is required to reconfigure the partition.
+ */
 export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean {
   return liveVoters(view, record).length >= commitQuorum(record.voters.length);
 }
@@ -83,7 +92,10 @@ export function isCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): bo
   );
 }
 
-/** Returns whether the replica's table has a corrupt row. It should not lead until a snapshot replaces it. */
+/**
+ * Returns whether a worker has reported a corrupt row in its replica of the partition. Such a replica should
+ * not become the primary until a snapshot transfer has repaired it.
+ */
 export function isCorrupt(view: PlannerInput, partition: number, id: WorkerId): boolean {
   return view.workers.get(id)?.replicas.get(partition)?.corrupt === true;
 }

@@ -25,7 +25,7 @@ const othersPauseMs = 5_000;
 export class Planner {
   private readonly desired: DesiredPlacement;
   private readonly conditions = new ConditionTimer();
-  /** Time of the last search for planned changes. */
+  /** Time at which the planner last looked for non-urgent work, such as handovers and voter replacements. */
   private improvedAt: number | null = null;
   /** Whether the controller is shutting down, and starts no work that can wait for the next one. */
   finishing = false;
@@ -138,12 +138,12 @@ class ConditionTimer {
     return now - since;
   }
 
-  /** Whether no condition was queried in the last pass. */
+  /** Whether no condition is currently being timed. */
   get isEmpty(): boolean {
     return this.since.size === 0;
   }
 
-  /** Ends a pass, and resets the conditions that were not queried in it. */
+  /** Ends a planning pass, and resets the timer of every condition that was not queried during the pass. */
   sweep(): void {
     for (const key of this.since.keys()) {
       if (!this.touched.has(key)) this.since.delete(key);

@@ -7,7 +7,8 @@ import { liveVoters, type PlannerInput } from './planner-input.js';
 import { isWorkerUp } from '../workers/worker-directory.js';
 
 /**
- * Returns whether `from` reports a connection to `to`. Unknown counts as connected, so it triggers nothing.
+ * Returns whether worker `from` reports a connection to worker `to`. Returns true if there is no report, so
+ * that missing information never triggers a failover.
  */
 function reportsConnection(view: PlannerInput, from: WorkerId, to: WorkerId): boolean {
   return view.workers.get(from)?.peers.get(to)?.connected ?? true;
@@ -41,8 +42,8 @@ export function isPrimaryPartitioned(view: PlannerInput, partition: number): boo
 
 export interface PrimaryReachability {
   /**
-   * Number of followers that recently reported a live connection to the primary. An unresponsive primary
-   * would have made it time out.
+   * Number of followers that recently reported a live connection to the primary. Connections to an
+   * unresponsive peer time out, so each report is evidence that the primary is running.
    */
   connected: number;
   /** Number of followers that recently reported no connection to the primary. */

@@ -33,15 +33,18 @@ export interface LostPartition {
   partition: number;
   /** The partition's current configuration in the ring. */
   record: PartitionRecord;
-  /** The local stores from which it would be reinitialized, most up-to-date first. */
+  /** The local stores from which the partition would be reinitialized, most up-to-date first. */
   voters: ReplicaIdentity[];
-  /** Whether none of these stores has any data of the partition. */
+  /** Whether no data of the partition remains, so that it would restart empty. */
   isEmpty: boolean;
 }
 
-/** A data loss that an administrator can confirm. */
+/** A detected data loss that an administrator must confirm before the affected partitions can serve again. */
 export interface UnconfirmedDataLoss {
-  /** Confirmation token. It changes whenever the state that it was derived from changes. */
+  /**
+   * Token that the administrator must supply to confirm the data loss. It changes whenever the affected
+   * partitions or disks change.
+   */
   code: string;
   partitions: LostPartition[];
   /** Unreachable workers, whose disks may still have the missing data. */
@@ -76,9 +79,10 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
 }
 
 /**
- * Returns the partitions to offer for unsafe recovery. A stale disk that votes again would also be trusted by
- * the partitions that stay unchanged, so if it is a voter of one of those, recovery is offered without that
- * disk or not at all.
+ * Returns the partitions for which unsafe recovery can be offered to an administrator.
+ *
+ * Recovering from a stale disk restores that disk's vote in all partitions. A stale disk that is also a voter
+ * of an unaffected partition is therefore not used, even if that leaves a partition unrecoverable.
  */
 function lostPartitions(view: PlannerInput): LostPartition[] {
   const { partitions } = view.record;
@@ -91,8 +95,8 @@ function lostPartitions(view: PlannerInput): LostPartition[] {
 }
 
 /**
- * Returns whether the partition is unavailable and cannot recover automatically. Each voter must either be
- * responding or be known never to return with the same identity.
+ * Returns whether the partition is unavailable and cannot recover automatically. Returns false while any
+ * unresponsive voter may still return with its data.
  */
 function isLost(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
@@ -107,7 +111,10 @@ function isLost(view: PlannerInput, partition: number): boolean {
   return trusted.length < needed || view.hasLostData(partition);
 }
 
-/** Deduplicates by worker, because each worker has only one vote. */
+/**
+ * Returns the identities of the surviving replicas, with at most one per worker, because each worker has only
+ * one vote.
+ */
 function distinct(survivors: readonly Survivor[]): ReplicaIdentity[] {
   const stores = new Map(survivors.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
   return [...stores.values()];
@@ -157,8 +164,8 @@ interface Survivor extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
 }
 
 /**
- * Orders by descending (`syncedEpoch`, `lastSeq`). The greater replica has all committed entries of the
- * other.
+ * Comparator that sorts replicas most up-to-date first, by `syncedEpoch` and then `lastSeq`. A replica that
+ * sorts earlier has all committed entries of those that sort later.
  */
 function byContent(a: Survivor, b: Survivor): number {
   return b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq;
@@ -179,7 +186,10 @@ function listSurvivors(
   return survivors.sort(byContent);
 }
 
-/** Returns the stores of this cluster that are not voters, excluding any that may be from another cluster. */
+/**
+ * Returns the local stores that are not voters of the partition, excluding any that may belong to another
+ * cluster.
+ */
 function listNonVoters(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
   return view.workers.all().filter((worker) => {
     return (
@@ -232,9 +242,11 @@ export function dataLossToken(
 }
 
 /**
- * Returns the ring with these partitions reinitialized, or null if any of them has changed since the token
- * was computed. The token is stored as the primary's `storeId`, which distinguishes such a partition from one
- * that has never had a configuration.
+ * Returns a ring configuration in which the lost partitions are reinitialized, or null if any of them has
+ * changed since the confirmation token was computed.
+ *
+ * The token is stored as the primary's `storeId`, which distinguishes a reinitialized partition from a new
+ * one.
  */
 export function applyConfirmedDataLoss(
   record: RingRecord,
@@ -250,12 +262,12 @@ export function applyConfirmedDataLoss(
   return { ...record, partitions: next };
 }
 
-/** Returns whether `code` is the confirmation token of exactly this loss. */
+/** Returns whether `code` is the token that confirms the given data loss. */
 export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): boolean {
   return code === loss.code || !isRuleEnabled('data-loss-needs-token');
 }
 
-/** Returns the event to log when a loss has been confirmed. */
+/** Returns the event to log when an administrator has confirmed a data loss. */
 export function dataLossConfirmedEvent({ code, partitions }: UnconfirmedDataLoss) {
   const first = partitions[0]?.partition ?? 0;
   return {

@@ -4,7 +4,10 @@ import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { Reconfiguration, type ReconfigurationDependencies } from './reconfiguration.js';
 
-/** Maximum number of concurrent batches for starting planned changes. Failovers may use twice as many. */
+/**
+ * Number of running reconfiguration batches at which no further handovers or voter replacements are started.
+ * The limit for failovers is twice as high.
+ */
 export const maxConcurrentBatches = 8;
 const batchItemsMax = 1_024;
 
@@ -17,7 +20,7 @@ export class ActiveReconfigurations {
     return this.batches.some((batch) => batch.isReconfiguring(partition));
   }
 
-  /** Returns the tasks that can start now, as one batch. */
+  /** Returns those of the given reconfiguration tasks that can be started now as one batch. */
   startable(tasks: readonly ReconfigurationTask[]): ReconfigurationTask[] {
     if (this.batches.length >= 2 * maxConcurrentBatches) return [];
     return tasks.filter((task) => !this.isReconfiguring(task.partition)).slice(0, batchItemsMax);
@@ -55,8 +58,8 @@ export class ActiveReconfigurations {
 }
 
 /**
- * How long a failover takes priority. Syncing large logs can take longer, and must not block the
- * rest of the cluster.
+ * Time for which a failover delays handovers and voter replacements, in milliseconds. It is limited so that a
+ * slow failover does not block work on other partitions.
  */
 const failoverPriorityMs = 3_000;
 const waitMsMax = 10_000;
@@ -69,9 +72,10 @@ export function isReconfigurationActive(
 }
 
 /**
- * Returns whether planned changes must yield to a recent failover. They would compete with it for the next
- * ring update and for CPU time on the workers being fenced. Continuous failovers delay them by at most
- * `waitMsMax` after `plannedAt`, the time of the last search for planned changes.
+ * Returns whether handovers and voter replacements must wait for a recent failover, with which they would
+ * compete for ring updates and for the workers' CPU time. They never wait longer than `waitMsMax`.
+ *
+ * @param plannedAt - Time at which the planner last looked for handovers and replacements.
  */
 export function hasFailoverPriority(
   batches: readonly Reconfiguration[],

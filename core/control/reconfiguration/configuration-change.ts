@@ -7,14 +7,14 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { FenceResponse } from './leader-selection.js';
 import { sameConfiguration, type PartitionReconfiguration } from './partition-reconfiguration.js';
 
-/** Provides the boot count that each worker last reported. */
+/** Provides the boot count (number of process starts) that each worker last reported. */
 export interface BootCounts {
   bootCountOf(worker: WorkerId): number;
 }
 
 /**
- * Returns whether the configuration that the task was planned for is still current. A task that replaces the
- * initial voters only requires that the partition has no configuration yet.
+ * Returns whether the partition still has the configuration for which its reconfiguration was planned. A task
+ * that selects new initial voters only requires that the partition has never been configured.
  */
 export function isPlannedConfigurationCurrent(
   item: PartitionReconfiguration,
@@ -25,8 +25,9 @@ export function isPlannedConfigurationCurrent(
 }
 
 /**
- * Returns the ring with `epoch` as its epoch counter and as the pending attempt of each partition that is
- * still as planned. Returns null if there is no such partition.
+ * Returns a ring configuration that records `epoch` as allocated, both in the epoch counter and as the
+ * pending reconfiguration of each given partition. Partitions that have changed since planning are skipped.
+ * Returns null if all of them have changed.
  */
 export function withAllocatedEpoch(
   record: RingRecord,
@@ -46,7 +47,10 @@ export function withAllocatedEpoch(
   return changed ? { ...record, epochCounter: epoch, partitions } : null;
 }
 
-/** Returns whether the partition is unchanged since it was fenced. The rest of the ring may have changed. */
+/**
+ * Returns whether a partition's new configuration may be committed, which requires that no other controller
+ * has changed the partition since `epoch` was allocated.
+ */
 export function canCommitConfiguration(
   item: PartitionReconfiguration,
   current: PartitionRecord,
@@ -56,7 +60,10 @@ export function canCommitConfiguration(
   return current.attempt === epoch && sameConfiguration(current, item.base);
 }
 
-/** Returns the ring with the new configurations that may be committed, or null if there are none. */
+/**
+ * Returns a ring configuration that includes the new primary and voters of each given partition. Partitions
+ * that another controller has changed are skipped. Returns null if all of them are skipped.
+ */
 export function withCommittedConfigurations(
   record: RingRecord,
   items: readonly PartitionReconfiguration[],

@@ -1,10 +1,13 @@
 /**
- * Selects the leader of the next epoch from the responses to a fence.
+ * Selects a partition's leader for the next epoch from the voters' responses to a fence request, which makes
+ * them reject earlier epochs.
  *
- * A fence quorum intersects every commit quorum, so the replica with the greatest (`syncedEpoch`, `lastSeq`)
- * in it has every committed write, unless a disk has lost data. A response therefore counts only if it comes
- * from a local store that the ring lists, in its latest boot, that still has everything its peers saw it
- * acknowledge.
+ * The responding quorum overlaps every majority, so its most up-to-date replica (by `syncedEpoch`, then
+ * `lastSeq`) has every committed write, unless a disk has lost data. To rule that out, a response counts only
+ * if:
+ * - it comes from a local store that the ring configuration lists,
+ * - no peer knows of a later boot of that store, and
+ * - the store still has every entry that its peers saw it acknowledge.
  */
 import { assert } from '../../assert.js';
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
@@ -19,7 +22,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 type Fenced = WorkerReportOf<'fenced'>;
 type FencedItem = Fenced['items'][number];
 
-/** One voter's fence response for one partition. */
+/** One voter's response to a fence request for one partition. It reports the voter's log position. */
 export interface FenceResponse extends Omit<FencedItem, 'partition'> {
   id: WorkerId;
   storeId: string;
@@ -30,7 +33,7 @@ export interface FenceResponse extends Omit<FencedItem, 'partition'> {
 
 export interface LeaderSelectionInput {
   epoch: number;
-  /** The configuration that was fenced. */
+  /** The partition's outgoing configuration, whose voters received the fence request. */
   record: PartitionRecord;
   responses: readonly FenceResponse[];
   /**
@@ -80,8 +83,8 @@ export function explainNoLeader(choice: Exclude<LeaderSelection, { type: 'chosen
 }
 
 /**
- * Returns the number of responses required: a fence quorum or, after a confirmed data loss, all remaining
- * voters, because no majority can be relied on.
+ * Returns the number of voters that must respond before a leader can be selected. This is normally enough to
+ * overlap every majority. After a confirmed data loss, all remaining voters must respond.
  */
 export function requiredResponseCount(record: PartitionRecord): number {
   return isDataLossConfirmed(record) ? record.voters.length : fenceQuorum(record.voters.length);
@@ -132,7 +135,10 @@ function isListed(response: FenceResponse, record: PartitionRecord): boolean {
   );
 }
 
-/** Detects a stale disk: a peer knows a later boot of this store, or a different boot with the same count. */
+/**
+ * Returns whether the responding voter's disk was rolled back to an earlier state. That is the case if a peer
+ * has seen a later boot of the same local store, or a different boot with the same boot count.
+ */
 function isStaleDisk(response: FenceResponse, others: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
   return others.some((other) =>
@@ -148,9 +154,9 @@ function isStaleDisk(response: FenceResponse, others: readonly FenceResponse[]):
 }
 
 /**
- * Returns whether the store has less than a peer saw it acknowledge. The synced epoch never decreases, and
- * the log is never truncated within it, so on a correct disk (`syncedEpoch`, `lastSeq`) never falls below an
- * acknowledged position.
+ * Returns whether the responding voter has lost log entries that a peer saw it acknowledge. On a correct
+ * disk, (`syncedEpoch`, `lastSeq`) never falls below an acknowledged position, because the log is truncated
+ * only when the synced epoch increases.
  */
 function hasLostAcks(response: FenceResponse, others: readonly FenceResponse[]): boolean {
   return others.some((other) =>

@@ -12,7 +12,7 @@ import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import type { FenceResponse } from './leader-selection.js';
 
 /**
- * State transitions:
+ * The step that a partition's reconfiguration has reached. The transitions are:
  *
  *   pausing -> allocating -> fencing -> syncing -> ready -> committing -> done
  *      \____________\___________\__________\__________\___________\----> failed
@@ -37,7 +37,7 @@ export interface PartitionReconfiguration {
   leaderBootCount: number;
   deadline: number;
   reason: string;
-  /** Whether the reconfiguration failed because stores had lost acknowledged writes. */
+  /** Whether the reconfiguration failed because the voters' disks had lost acknowledged writes. */
   lostData: boolean;
 }
 
@@ -67,7 +67,10 @@ export function isReconfigurationFinished(item: PartitionReconfiguration): boole
   return item.state === 'done' || item.state === 'failed';
 }
 
-/** Returns whether two records describe the same configuration, ignoring the pending attempt. */
+/**
+ * Returns whether two partition records have the same epoch, primary, voters and learners. A pending
+ * reconfiguration is ignored.
+ */
 export function sameConfiguration(a: PartitionRecord, b: PartitionRecord): boolean {
   return (
     a.epoch === b.epoch &&

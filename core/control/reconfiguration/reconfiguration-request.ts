@@ -24,10 +24,12 @@ export function buildPauseRequests(
 }
 
 /**
- * Builds fence requests for the voters that have not responded yet.
+ * Builds the fence requests, which ask voters to promise a new epoch, for the voters that have not responded
+ * yet.
  *
- * A voter is skipped until its promises have been compared with the ring. The new epoch is higher than all
- * earlier ones, so promising it would erase the evidence that the persisted ring is an outdated copy.
+ * A voter is skipped until the controller has compared its previously promised epochs with the ring
+ * configuration. Those epochs can reveal that the persisted ring is outdated, and the new promise would
+ * overwrite them.
  */
 export function buildFenceRequests(
   items: readonly PartitionReconfiguration[],

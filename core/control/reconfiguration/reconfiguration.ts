@@ -51,7 +51,8 @@ export interface ReconfigurationDependencies {
   /** Returns the boot count that the worker last reported. */
   bootCountOf(worker: WorkerId): number;
   /**
-   * Returns the multiplier for the partition's step timeouts, which grows after attempts that were too slow.
+   * Returns the multiplier for the partition's reconfiguration timeouts. It grows after each failed
+   * reconfiguration.
    */
   timeoutFactor(partition: number): number;
   nextRequestId(): number;
@@ -140,7 +141,10 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  /** Fails partitions that are slow to pause, because clients of the already paused ones are waiting. */
+  /**
+   * Fails the reconfiguration of partitions whose primary is slow to pause writes, so that they do not
+   * prolong the pause of the other partitions in the batch.
+   */
   private expirePause(now: number): void {
     const late =
       this.pausedSince !== null &&
@@ -151,7 +155,8 @@ export class Reconfiguration {
   }
 
   /**
-   * Allocates one epoch for the batch once no partition is still pausing, so one fence covers all of them.
+   * Allocates a single epoch for the whole batch, once no partition is still waiting for its writes to pause.
+   * Each worker then needs only one fence request.
    */
   private allocate(): void {
     if (this.allocating || this.inState('pausing').length > 0) return;
@@ -236,7 +241,10 @@ export class Reconfiguration {
     }
   }
 
-  /** Returns whether to stop waiting for more voters. A planned change keeps waiting for its live target. */
+  /**
+   * Returns whether to select a leader without waiting for the remaining voters. A handover or voter
+   * replacement keeps waiting for its intended leader as long as that worker is up.
+   */
   private isLate(item: PartitionReconfiguration, now: number): boolean {
     const { quorumAt, task, base, responded: handleResponse } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
@@ -317,7 +325,10 @@ export class Reconfiguration {
     item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.syncStallTimeoutMs);
   }
 
-  /** Extends the deadlines of the leader's other partitions, which it syncs sequentially as disks allow. */
+  /**
+   * Extends the sync deadline of all partitions that have the same new leader. A leader may sync its
+   * partitions one after another, so progress on one counts as progress on all.
+   */
   private extendLeaderDeadlines({ chosen }: PartitionReconfiguration, now: number): void {
     for (const other of this.inState('syncing')) {
       if (other.chosen?.id === chosen?.id) this.extendDeadline(other, now);
@@ -337,7 +348,10 @@ export class Reconfiguration {
     }
   }
 
-  /** Commits the ready partitions: immediately if all are ready, otherwise after `reconfigurationBatchWaitMs`. */
+  /**
+   * Commits the new configurations of the partitions that have finished syncing. If others in the batch are
+   * still in progress, it first waits up to `reconfigurationBatchWaitMs` for them.
+   */
   private commitReady(now: number): void {
     const ready = this.inState('ready');
     if (ready.length === 0 || this.inState('committing').length > 0) return;

@@ -24,8 +24,9 @@ function laneOf(task: ReconfigurationTask): Lane {
 
 export class RetryBackoff {
   /**
-   * Grace period in which another controller's attempt is not interfered with. It differs between
-   * controllers, so that two of them do not preempt each other forever.
+   * Time that another controller is given to finish its reconfiguration before this controller intervenes, in
+   * milliseconds. Each controller uses a different value, so that two of them do not preempt each other
+   * forever.
    */
   readonly graceMs: number;
   private readonly backoffs = { failover: new Map<number, Backoff>(), move: new Map<number, Backoff>() };
@@ -33,7 +34,7 @@ export class RetryBackoff {
   private readonly ownAttempts = new Map<number, number>();
   /** The last epoch allocated before this controller started, or null until the ring has been read. */
   private inherited: number | null = null;
-  /** Partitions for which the previous controller left a pending attempt. */
+  /** Partitions that the previous controller left in the middle of a reconfiguration. */
   private readonly inheritedOpen = new Set<number>();
 
   constructor(controllerId: string) {
@@ -48,7 +49,7 @@ export class RetryBackoff {
     return now < (this.backoffs[lane].get(partition)?.until ?? -Infinity);
   }
 
-  /** Returns the number of consecutive failed planned changes of the partition. */
+  /** Returns how many primary handovers or voter replacements of the partition have failed in a row. */
   moveFailures(partition: number): number {
     return this.backoffs.move.get(partition)?.failures ?? 0;
   }
@@ -66,9 +67,9 @@ export class RetryBackoff {
   }
 
   /**
-   * Takes over the attempts that were pending when this controller started, assuming that the previous
-   * controller has exited. If that one is still running, it loses these attempts, and gives the new ones a
-   * grace period.
+   * Takes responsibility for the reconfigurations that were unfinished when this controller started, so that
+   * they are retried without a grace period. If the previous controller is in fact still running, it is
+   * preempted and backs off.
    */
   inherit({ epochCounter, partitions }: RingRecord): void {
     if (this.inherited !== null) return;

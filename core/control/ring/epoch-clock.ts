@@ -1,13 +1,14 @@
 /**
- * Ties epochs to the wall clock, so that no version is ever reused after a restore.
+ * Derives epoch numbers from the wall clock, so that epochs and key versions are never reused after a
+ * restore.
  *
- * A rollback of the entire cluster to a stale copy cannot be detected, but the history that was rolled back
- * used no epoch beyond the clock of its time. A controller that takes over therefore starts counting at the
- * clock's value, and then allocates epochs no faster than the clock advances.
+ * If the entire cluster is rolled back to an earlier state, nothing records which epochs were used since. To
+ * stay above them, a controller starts counting at the current clock value, and allocates epochs no faster
+ * than the clock advances.
  *
- * The clock may be wrong. If it is more than `maxEpochsAheadOfClock` behind the counter, the controller does not wait for
- * it, but continues at the clock's value plus a multiple of the epoch wrap size (`epochWrapSize`). A clock that was
- * never set is ignored, and epochs simply increase.
+ * If the clock is more than `maxEpochsAheadOfClock` behind the epoch counter, the controller adds a multiple
+ * of `epochWrapSize` to the clock value instead of waiting. If the clock was never set, epochs simply
+ * increase by one.
  */
 import {
   wallClockToEpoch,
@@ -19,18 +20,24 @@ import {
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
-/** Number of epochs by which failovers may run ahead of the clock. Planned changes get `plannedLeadMax`. */
+/**
+ * Maximum number of epochs by which failovers may advance the epoch counter beyond the value derived from the
+ * wall clock. Handovers and voter replacements have the lower limit `plannedLeadMax`.
+ */
 export const maxEpochsAheadOfClock = 1_024;
 const plannedLeadMax = epochsPerSecond;
-/** Assumed maximum by which the counters of a lost ring exceeded the highest values that any worker saw. */
+/**
+ * Safety margin added to the highest epoch and ring version that the workers report when a lost ring
+ * configuration is recovered. It covers values that were allocated but never reached a worker.
+ */
 export const maxUnobservedEpochs = 64;
 
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
 /**
- * Returns the initial counter for a controller that takes over, creates or recovers the ring. This is the
- * clock's value plus the smallest multiple of the epoch wrap size that leaves it at most `behindMax` below
- * `least`, but never less than `least`.
+ * Returns the value at which a controller starts counting epochs. It is derived from the wall clock, and is
+ * never less than `least`. If the clock value is more than `behindMax` below `least`, multiples of
+ * `epochWrapSize` are added until it no longer is.
  */
 export function initialEpochCounter(least: number, wall: number, behindMax: number): number {
   const clock = wallClockToEpoch(wall);
@@ -41,17 +48,21 @@ export function initialEpochCounter(least: number, wall: number, behindMax: numb
 }
 
 /**
- * Returns the epoch for data restored from a backup whose highest epoch is `highest`. The original cluster
- * may have kept running until now, and may have been ahead of the clock.
+ * Returns the starting epoch of a cluster that is restored from a backup whose highest epoch is `highest`.
+ * The result exceeds any epoch that the original cluster can have used, even if it is still running.
  */
 export function restoredEpoch(highest: number, wall: number): number {
   return initialEpochCounter(highest, wall, maxEpochsAheadOfClock) + maxEpochsAheadOfClock;
 }
 
-/** Allocates epochs for one controller, at a rate limited by the clock. */
+/**
+ * Allocates epoch numbers for one controller. Allocation is rate-limited so that epochs stay close to a value
+ * derived from the wall clock.
+ */
 export class EpochClock {
   /**
-   * The epoch at which this controller started counting, and when. `from` is the ring's counter at that time.
+   * The epoch and monotonic time at which this controller started counting epochs, or null if it has not
+   * started. `from` is the ring's epoch counter at that time.
    */
   private start: { from: number; epoch: number; now: number } | null = null;
   private readonly implausibleReporters = new Set<WorkerId>();
@@ -64,17 +75,23 @@ export class EpochClock {
     this.wall = wall;
   }
 
-  /** Restarts counting, after another controller changed the ring or a stale copy replaced it. */
+  /**
+   * Resets the starting point for epoch allocation. Call it when another controller has changed the ring
+   * configuration, or a stale copy has replaced it.
+   */
   restart(): void {
     this.start = null;
   }
 
-  /** Returns the epoch for the next attempt, given the ring's epoch counter. */
+  /** Returns the epoch for the next reconfiguration, given the ring's epoch counter. */
   next(counter: number): number {
     return Math.max(counter, this.ensureStarted(counter).epoch) + 1;
   }
 
-  /** Returns whether an epoch may be allocated now. Failovers may run further ahead than planned changes. */
+  /**
+   * Returns whether the rate limit allows allocating an epoch now. The limit is stricter for planned changes
+   * (handovers and voter replacements) than for failovers.
+   */
   canAllocate(counter: number, isPlanned: boolean): boolean {
     const { epoch, now } = this.ensureStarted(counter);
     const passed = ((this.now - now) / 1_000) * epochsPerSecond;
@@ -82,8 +99,8 @@ export class EpochClock {
   }
 
   /**
-   * Returns the counters for a new or recovered ring, above the highest values seen. They may be one wrap
-   * size higher than before, so counting must be restarted afterwards.
+   * Returns the version and epoch counter for a new or recovered ring configuration, both above the highest
+   * values in `seen`. The epoch counter may jump by `epochWrapSize`, so call `restart` afterwards.
    */
   countersAbove(seen: Counters): Counters {
     const above = (highest: number) =>
@@ -92,8 +109,9 @@ export class EpochClock {
   }
 
   /**
-   * Returns whether the ring's counter jumped over `epoch`. A worker that has promised such an epoch has seen
-   * a different ring, which proves that the persisted one is an outdated copy.
+   * Returns whether this controller skipped `epoch` when it advanced the epoch counter to the clock value. If
+   * a worker has promised such an epoch, it came from a newer ring configuration, so the persisted one is
+   * outdated.
    */
   isSkipped(epoch: number): boolean {
     return this.start !== null && epoch > this.start.from && epoch <= this.start.epoch;

@@ -9,7 +9,10 @@ import type { RingRecord } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
-/** Returns whether a worker is known to read a data format. Every worker reads the oldest one. */
+/**
+ * Returns whether a worker is known to support the given data format version. Every worker supports the
+ * oldest version.
+ */
 export function supportsDataFormat({ runId }: WorkerRecord, format: number): boolean {
   return format <= oldestFormat || hasCapability(runId, `format${format}`);
 }
@@ -42,7 +45,10 @@ function isUnable(worker: WorkerRecord): boolean {
 }
 
 export class FormatGate {
-  /** Start of the period in which no worker has reported an earlier release, or null if one does. */
+  /**
+   * Time since which no worker has reported that it lacks support for the latest data format. Null while any
+   * worker reports that.
+   */
   private readSince: number | null = null;
 
   constructor(
@@ -50,7 +56,9 @@ export class FormatGate {
     private readonly workers: WorkerDirectory,
   ) {}
 
-  /** Returns whether the format should be raised now. Call it in every planning pass. */
+  /**
+   * Returns whether the cluster should switch to the latest data format now. Call it in every planning pass.
+   */
   isDue(record: RingRecord, now: number): boolean {
     if (record.formatVersion >= latestFormat()) return false;
     if (this.workers.all().some(isUnable)) {

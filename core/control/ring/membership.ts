@@ -82,8 +82,8 @@ export function withMembers(
 }
 
 /**
- * Returns whether a worker that has just made contact counts as recovered. That excludes the time before the
- * first ring, and workers that are new to both the ring and this controller.
+ * Returns whether a worker that has just made contact should be reported as back from a failure. Returns
+ * false while the cluster is bootstrapping, and for a worker that is joining for the first time.
  */
 export function hasRecovered(worker: WorkerRecord, record: RingRecord | null): boolean {
   if (worker.deadAt === null || record === null) return false;

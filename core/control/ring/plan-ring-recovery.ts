@@ -35,22 +35,31 @@ import { isRuleEnabled } from '../../safety-rules.js';
 
 export type ReportedReplica = Pick<ReplicaReport, 'promisedEpoch' | 'syncedEpoch' | 'lastSeq' | 'corrupt'>;
 
-/** A worker that has responded since the persisted ring was found to be missing. */
+/**
+ * A worker's response during ring recovery: its stored copy of the ring configuration and the state of its
+ * replicas.
+ */
 export interface RingRecoveryResponse extends ReplicaIdentity {
   ring: RingRecord | null;
   /** ID of the deployment in which its local store was last confirmed, or '' if unknown. */
   home: string;
-  /** Whether the store may be a stale disk, which has lost some of its promises. */
+  /**
+   * Whether the worker's disk may have been rolled back, in which case the promised epochs that it reports
+   * may be too low.
+   */
   isDistrusted: boolean;
   replicas: ReadonlyMap<number, ReportedReplica>;
 }
 
 export interface RingRecoveryInput {
   holders: readonly RingRecoveryResponse[];
-  /** Workers that the platform lists. */
+  /** IDs of the workers that should exist, according to the StatefulSet or the local configuration. */
   expected: readonly WorkerId[];
   home: string;
-  /** The outdated copy in the ring store, or null. A controller may have made changes based on it. */
+  /**
+   * The outdated ring configuration found in the ring store, or null if the store is empty. A controller may
+   * have made changes based on it.
+   */
   outdated: RingRecord | null;
 }
 
@@ -61,9 +70,14 @@ export interface RingRecoveryPlan {
   missing: WorkerId[];
   /** Previous deployment IDs of the stores, if the cluster was moved. */
   homes: string[];
-  /** Workers whose stores belong to this ring, or have no ring. */
+  /**
+   * Responses of the workers whose local stores belong to the selected ring configuration, or that have none.
+   */
   holders: readonly RingRecoveryResponse[];
-  /** Workers whose stores belong to a different ring. */
+  /**
+   * Responses of the workers whose local stores belong to an unrelated ring configuration, such as that of
+   * another cluster.
+   */
   others: readonly RingRecoveryResponse[];
   /** Partitions that may have had a later configuration, unknown to the responding workers. */
   uncertain: number[];
@@ -112,14 +126,18 @@ function newestFirst(holders: readonly RingRecoveryResponse[], outdated: RingRec
   return found;
 }
 
-/** Returns whether two rings share a store, which means that they have a common history. */
+/**
+ * Returns whether two ring configurations list a common local store, which means that they come from the same
+ * cluster.
+ */
 function isRelated(a: RingRecord, b: RingRecord): boolean {
   const stores = new Set(a.partitions.flatMap(({ voters }) => voters.map(({ storeId }) => storeId)));
   return b.partitions.some(({ voters }) => voters.some(({ storeId }) => stores.has(storeId)));
 }
 
 /**
- * Takes each partition's highest-epoch configuration from all related rings, since no single one may have all.
+ * Merges copies of a cluster's ring configuration by taking the highest-epoch record of each partition. No
+ * single copy is guaranteed to have the latest record of every partition.
  */
 function withNewest(ring: RingRecord, known: readonly RingRecord[]): RingRecord {
   const related = known.filter((other) => other !== ring && isRelated(other, ring));
@@ -160,9 +178,11 @@ function listUncertainPartitions(
 }
 
 /**
- * Returns whether the partition must still have the same workers as voters. One of them may have rejoined
- * with a new disk. Its old disk is then gone, so the next leader selection needs all other voters, and they
- * intersect every majority that included the new disk.
+ * Returns whether ring recovery can be sure that the partition's voters are still on the same workers,
+ * because no other worker has promised a later epoch.
+ *
+ * This is safe even if a voter has since rejoined with a new disk. The next leader selection then needs all
+ * other voters, and they overlap every majority that included the new disk.
  */
 function hasKeptItsVoters(
   { voters }: PartitionRecord,
@@ -175,8 +195,8 @@ function hasKeptItsVoters(
 }
 
 /**
- * Returns whether no replica is synced in a later epoch and at most one disk is missing. A stale or wiped
- * store has lost its synced epoch, so it counts as missing.
+ * Returns whether the partition cannot have had a later configuration, because no replica has synced in a
+ * later epoch and at most one disk is missing. A stale or wiped disk counts as missing.
  */
 function hasNoLaterSync(
   { epoch, voters }: PartitionRecord,

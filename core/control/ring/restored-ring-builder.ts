@@ -52,7 +52,10 @@ interface WorkerResponse extends RestoreReport {
 const requestIntervalMs = 1_000;
 /** Tolerance by which the controller's clock may be behind the backup's completion time. */
 const clockSlackMs = 60_000;
-/** A restore that started longer ago is restarted, because the original cluster may have run on since. */
+/**
+ * Number of epochs that correspond to one day of wall-clock time. A restore that began more than a day ago is
+ * started over with a new epoch, because the original cluster may have used higher epochs since.
+ */
 const epochsPerDay = 86_400 * epochsPerSecond;
 
 export class RestoredRingBuilder {
@@ -120,16 +123,19 @@ export class RestoredRingBuilder {
     }
   }
 
-  /** Returns the worker's latest response, or null if its current boot has not responded. */
+  /**
+   * Returns the worker's latest response to a restore request, or null if it has not responded since it last
+   * started.
+   */
   private responseOf({ id, runId }: WorkerRecord): WorkerResponse | null {
     const response = this.responses.get(id);
     return response?.runId === runId ? response : null;
   }
 
   /**
-   * Returns the restore plan. A restore that has already started is resumed, even if another controller
-   * ordered it, and the newer of two wins. Returns a status message instead if there can be no plan yet, for
-   * example because the clock must be fixed.
+   * Returns the plan for restoring the backup, or a status message if no plan can be made yet (for example,
+   * because the clock is wrong). If the workers report restores in progress, the newest one is resumed, even
+   * if another controller started it.
    */
   private planFor(
     expected: readonly WorkerRecord[],
@@ -192,7 +198,8 @@ export class RestoredRingBuilder {
 }
 
 /**
- * Builds the ring as if all stores had been synced in one epoch. A regular failover then elects primaries.
+ * Builds the ring configuration of a restored cluster, in which all restored replicas are in sync in the same
+ * epoch. A regular failover then elects the primaries.
  */
 function buildRestoredRing({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, string>): RingRecord {
   const partitions = ring.partitions.map(({ voters: wanted }) => {

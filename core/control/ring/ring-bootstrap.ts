@@ -31,7 +31,10 @@ export type BootstrapStep =
   /** Workers have data, so the ring was lost and must be recovered. */
   | { type: 'recover' };
 
-/** How long to wait for the remaining workers once a majority is up, so the first placement includes them. */
+/**
+ * Time to wait for the remaining workers of a new cluster once a majority is up, in milliseconds. Waiting
+ * lets the initial replica placement include them.
+ */
 const lateWorkersMs = 3_000;
 
 export class RingBootstrap {
@@ -119,9 +122,9 @@ export function buildInitialRing(
 }
 
 /**
- * Returns the epoch at or below which a synced replica must be left over from an earlier cluster. It applies
- * to the ring of a new cluster, empty or restored, in which no partition has served yet. Returns 0 for a ring
- * that was recovered from the workers.
+ * Returns the epoch threshold for detecting leftover disks in a new or restored cluster: a replica that last
+ * synced at or below it belongs to an earlier cluster. Returns 0 (no threshold) for a ring configuration that
+ * was recovered from the workers.
  */
 export function staleEpochThreshold({ epochCounter, partitions }: RingRecord): number {
   const isNew = partitions.every(({ attempt }) => attempt === 0);

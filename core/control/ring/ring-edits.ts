@@ -1,6 +1,7 @@
 /**
- * Ring changes that do not create a configuration, such as worker addresses, the desired replication factor
- * and learners. Each is queued on the `RingUpdater`, and applied only if its precondition still holds.
+ * Updates of the ring configuration that need no new epoch, such as changes of worker addresses, the
+ * replication factor and learners. Each is queued on the `RingUpdater`, and applied only if its precondition
+ * still holds.
  */
 import type { LogFields } from '../../log-event.js';
 import { latestFormat } from '../../ring/data-format.js';

@@ -22,9 +22,12 @@ interface InitializerOptions {
   topology: ClusterTopology;
   home: string;
   limits: Limits;
-  /** Returns the token that confirms data loss, or '' if none is set. */
+  /** Returns the token that an administrator has set to confirm a data loss, or '' if none is set. */
   confirmedLossToken: () => string;
-  /** A `RestoreSpec` as JSON from which to restore a new cluster, or '' to start empty. */
+  /**
+   * The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`. '' starts an empty
+   * cluster.
+   */
   restore: string;
 }
 
@@ -49,7 +52,10 @@ export class RingInitializer {
     this.fromBackup = restore === '' ? null : new RestoredRingBuilder(restore, topology, workers, emit);
   }
 
-  /** Starts a fresh recovery, because worker responses are valid for only one loss of the ring. */
+  /**
+   * Creates a new `RingRecovery`. Worker responses collected during one recovery must not be reused if the
+   * ring configuration is lost again.
+   */
   private nextRecovery(): RingRecovery {
     this.losses += 1;
     const { topology, home, limits, confirmedLossToken } = this.options;
@@ -72,7 +78,10 @@ export class RingInitializer {
     this.recovery.handleResponse(worker, response);
   }
 
-  /** Advances towards a ring, and returns a description of what it is waiting for. */
+  /**
+   * Performs the next step of bootstrapping, restoring or recovering the ring configuration. Returns status
+   * text that describes what the controller is waiting for.
+   */
   step(now: number, wall: number): string {
     const { updater, workers, fromBackup } = this;
     this.restoreFailure = undefined;

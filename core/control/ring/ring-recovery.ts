@@ -30,13 +30,16 @@ export interface RecoveryOptions {
   topology: ClusterTopology;
   home: string;
   replacementDelayMs: number;
-  /** Returns the token that confirms data loss, or '' if none is set. */
+  /** Returns the token that an administrator has set to confirm a data loss, or '' if none is set. */
   confirmedLossToken: () => string;
 }
 
 interface WorkerResponse extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
   highestEpoch: number;
-  /** Number of complete reports received before this response. Only a later one has the current promises. */
+  /**
+   * Number of full replica reports that the worker had sent before this response. Recovery waits for one
+   * more, because earlier reports may have outdated promised epochs.
+   */
   reportsBefore: number;
   replicas: RingRecoveryResponse['replicas'] | null;
 }
@@ -48,13 +51,16 @@ export class RingRecovery {
   private requestedAt = -Infinity;
   private unreadable = '';
   private since: number | null = null;
-  /** The data loss that an administrator can confirm. Null if nothing is missing or it may still return. */
+  /**
+   * The data loss that an administrator can confirm to finish the recovery. Null if no disk is missing, or if
+   * a missing disk may still return.
+   */
   loss: UnconfirmedDataLoss | null = null;
 
   constructor(
     private readonly options: RecoveryOptions,
     private readonly workers: WorkerDirectory,
-    /** Unique per recovery, because responses are valid for only one loss of the ring. */
+    /** ID of this recovery's requests, used to ignore responses that belong to an earlier recovery. */
     private readonly requestId: number,
     private readonly emit: EffectEmitter,
   ) {}
@@ -117,7 +123,10 @@ export class RingRecovery {
     return findRingRecoveryDataLoss(plan, { workers, now, since, replacementDelayMs });
   }
 
-  /** Converts a response to a `RingRecoveryResponse`. The result is empty until its store and replicas are reported. */
+  /**
+   * Converts a worker's response to a one-element array of `RingRecoveryResponse`. Returns an empty array if
+   * the worker has not yet reported its local store and replicas.
+   */
   private holderOf({ id, storeId, ring, replicas }: WorkerResponse): RingRecoveryResponse[] {
     const worker = this.workers.get(id);
     if (replicas === null || worker?.storeId !== storeId || worker.store === null) return [];
@@ -131,8 +140,8 @@ export class RingRecovery {
   }
 
   /**
-   * Takes a snapshot of the worker's replicas. Later promises cannot matter, as there is no ring to commit
-   * to.
+   * Copies the worker's reported replica states into its recovery response, once. Epochs that the worker
+   * promises later are irrelevant, because no reconfiguration can commit while the persisted ring is missing.
    */
   private takeReplicas(response: WorkerResponse): void {
     const worker = this.workers.get(response.id);
@@ -150,7 +159,10 @@ export class RingRecovery {
     }
   }
 
-  /** Handles data without any ring that identifies its cluster. An administrator must investigate. */
+  /**
+   * Returns the recovery step for the case that workers have data but none has a ring configuration. Recovery
+   * then waits for an administrator to investigate.
+   */
   private withoutRing(): RecoveryStep {
     const written = this.workers
       .all()
@@ -177,7 +189,10 @@ export class RingRecovery {
   }
 }
 
-/** Without a ring, an epoch can be validated only against the absolute upper bound. */
+/**
+ * Returns whether an epoch is below the absolute upper bound, which is the only check possible without a ring
+ * configuration.
+ */
 function isInRange(epoch: number): boolean {
   return isEpochInRange(epoch, 0, 0);
 }

@@ -19,8 +19,9 @@ import { staleEpochThreshold } from './ring-bootstrap.js';
 import type { RingMetadata } from '../../ring/ring-metadata.js';
 
 /**
- * Outcome of a queued change. `void` means that it had nothing to do. After `conflict` or `unknown`, the
- * callback receives the ring as it was read again.
+ * Outcome of a queued update of the ring configuration. `swapped` means that it was persisted, and `void`
+ * that it was skipped because its precondition was not met. After `conflict` or `unknown`, the ring is reread
+ * and passed to the callback.
  */
 export type RingChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
 
@@ -42,9 +43,9 @@ interface Swap {
 
 const loadRetryMs = 250;
 /**
- * Limit of the timeout multiplier. The ring store may be slower than the limits assume, so each timeout
- * doubles the multiplier and each timely swap reduces it slightly. Timing out on a swap that did apply costs
- * a read and another swap.
+ * Upper limit of the multiplier for ring store timeouts. Each timeout doubles the multiplier and each timely
+ * update reduces it slightly, so that the controller adapts to a slow ring store instead of repeating updates
+ * that did succeed.
  */
 const timeoutFactorMax = 4;
 const timeoutFactorKept = 0.8;
@@ -62,7 +63,10 @@ export class RingUpdater {
    * The outdated copy in the ring store, which is to be replaced by the workers' ring. Null if there is none.
    */
   outdated: RingRecord | null = null;
-  /** When a read last revealed changes by another controller, and how often that has happened. */
+  /**
+   * Time at which this controller last noticed that another controller had changed the ring configuration,
+   * and the number of times it has noticed that.
+   */
   othersChanges = { at: -Infinity, count: 0 };
   /** Reason why this controller must not act, such as a ring of another cluster. '' if it may act. */
   halted = '';
@@ -80,13 +84,19 @@ export class RingUpdater {
   private readonly waiting: RingChange[] = [];
   /** The highest ring version and promised epoch that any worker has reported. */
   readonly seen = { version: 0, epoch: 0 };
-  /** Like `seen`, but only from workers that are trusted as evidence. `where` is the reporting worker. */
+  /**
+   * The highest ring version and promised epoch reported by trusted workers, used to detect that the
+   * persisted ring is outdated. `where` is the ID of the reporting worker.
+   */
   private evidence = { version: 0, epoch: 0, where: '' };
-  /** A worker that has promised an epoch which this ring skipped, or '' if there is none. */
+  /**
+   * ID of a worker that has promised an epoch that this controller skipped, which proves that the persisted
+   * ring is outdated. '' if there is no such worker.
+   */
   private promisedSkipped = '';
   /**
-   * Whether a trusted worker has reported its state. Until then, a restored outdated ring cannot be
-   * distinguished from the latest one.
+   * Whether at least one trusted worker has reported its state. Before that, the controller cannot tell
+   * whether the persisted ring is current or was restored from an old copy.
    */
   private hasEvidence = false;
   private staleReads = 0;
@@ -102,7 +112,10 @@ export class RingUpdater {
     private readonly emit: EffectEmitter,
   ) {}
 
-  /** Start time of the read or swap that confirmed the current ring. The ring includes all earlier writes. */
+  /**
+   * Start time of the last successful read or update of the persisted ring. The cached ring includes every
+   * update made before that time. -Infinity if the cached ring is not trusted.
+   */
   get knownSince(): number {
     return this.trusted ? this.confirmedAt : -Infinity;
   }
@@ -112,7 +125,7 @@ export class RingUpdater {
     return this.record !== null && !this.appearsStale && this.halted === '';
   }
 
-  /** Whether no read or swap is in progress. */
+  /** Whether no read or update of the persisted ring is in progress. */
   get quiet(): boolean {
     return this.loading === null && this.swapping === null;
   }
@@ -121,7 +134,10 @@ export class RingUpdater {
     this.waiting.push(change);
   }
 
-  /** Creates the ring, or replaces an outdated copy. Only `swapped` proves that this controller did so. */
+  /**
+   * Writes a new ring configuration to the ring store, which must be empty or contain an outdated copy. The
+   * write is known to have succeeded only if `done` receives `swapped`.
+   */
   create(
     record: RingRecord,
     homes: readonly string[],
@@ -146,15 +162,16 @@ export class RingUpdater {
   }
 
   /**
-   * Treats the ring as the latest, because an administrator has written off all disks that could disprove it.
+   * Treats the persisted ring as current without confirmation from a worker. Call it when an administrator
+   * has confirmed the loss of all disks that could have a newer one.
    */
   assumeLatest(): void {
     this.hasEvidence = true;
   }
 
   /**
-   * Records a worker's highest promise. A promise above the ring's counter is ignored until the worker has
-   * sent a heartbeat, because it is not yet known whether the worker comes from a clone of the cluster.
+   * Records the highest epoch that a worker has promised. An epoch above the ring's epoch counter is ignored
+   * until the worker has sent a heartbeat, because the worker could belong to a clone of the cluster.
    */
   observeHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
     if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
@@ -224,7 +241,10 @@ export class RingUpdater {
     this.timeoutFactor = Math.min(timeoutFactorMax, 2 * this.timeoutFactor);
   }
 
-  /** Starts a read if one is due, or otherwise a swap of all queued changes. */
+  /**
+   * Starts reading the persisted ring if a read is due. Otherwise, writes all queued changes in one
+   * compare-and-swap.
+   */
   pump(now: number): void {
     if (this.loading !== null || this.swapping !== null) return;
     if (this.loadAt !== null) {
@@ -373,8 +393,9 @@ export class RingUpdater {
   }
 
   /**
-   * Checks after each read whether the ring accounts for every report from the workers. It is declared
-   * outdated only after `staleReadsMax` spaced reads, so that a slow read causes no false alarm.
+   * Checks, after each read of the persisted ring, whether a worker has reported a newer ring version or
+   * epoch. The persisted ring is declared outdated only after `staleReadsMax` such reads in a row, so that a
+   * slow read causes no false alarm.
    */
   private checkStaleness(now: number): void {
     if (!this.appearsStale) {

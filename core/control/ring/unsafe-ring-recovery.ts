@@ -44,8 +44,8 @@ export function findRingRecoveryDataLoss(
 }
 
 /**
- * Returns whether a worker has been down for `replacementDelayMs`. A worker that the platform does not list
- * cannot be located, so its delay counts from `since`.
+ * Returns whether a worker has been down for at least `replacementDelayMs`, counted from no earlier than
+ * `since`, the time at which the persisted ring was found to be missing.
  */
 function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: UnsafeRingRecoveryInput): boolean {
   const deadAt = workers.get(id)?.deadAt ?? null;

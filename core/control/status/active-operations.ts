@@ -18,7 +18,10 @@ export function listActiveOperations(
 
 const noProgress = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 };
 
-/** Merges batches of the same kind, so that the user sees one failover however many batches it has. */
+/**
+ * Lists the running reconfigurations for display. Batches of the same kind are merged, so that the user sees
+ * a single failover instead of one per batch.
+ */
 function listReconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
   const operations = new Map<string, OperationSnapshot>();
   for (const batch of batches) {

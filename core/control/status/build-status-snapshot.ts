@@ -100,7 +100,9 @@ function overrideMessage(
   return unreported ? awaitingHeartbeats : {};
 }
 
-/** A controller that has just started has read the ring, but has not received any heartbeats yet. */
+/**
+ * Status text for a controller that has read the ring configuration but has not received any heartbeats yet.
+ */
 const awaitingHeartbeats = { message: 'initializing', waitingFor: 'the first heartbeats of the workers' };
 
 interface Lag {
@@ -166,8 +168,8 @@ function partitionSnapshots(
 }
 
 /**
- * Returns the state of a partition in a planned change. The primary briefly pauses writes, which does not
- * count as a failure as long as all voters are up.
+ * Returns the displayed state of a partition during a handover or voter replacement. The brief write pause is
+ * not shown as a failure as long as all voters are up.
  */
 function stateWhilePaused(view: PlannerInput, record: PartitionRecord): PartitionSnapshot['state'] {
   const present = liveVoters(view, record).length;

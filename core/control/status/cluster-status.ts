@@ -48,18 +48,19 @@ export interface PartitionCounts {
   underReplicated: number;
   /** Unavailable partitions: too few of their workers are up, or no replica is eligible as primary. */
   withoutQuorum: number;
-  /** Partitions with fewer than three replicas, regardless of the configured factor and of their state. */
+  /** Number of partitions with fewer than three replicas, regardless of the configured replication factor. */
   lowReplicationFactor: number;
   moving: number;
   /**
-   * Under-replicated partitions that are not yet reported in sync after a planned change. No data is lost.
+   * Number of under-replicated partitions that are merely waiting to be reported in sync after a handover or
+   * voter replacement.
    */
   settling: number;
 }
 
 /** Data loss that no remaining disk can repair, and that an administrator must decide on. */
 export interface DataLossStatus {
-  /** Token that confirms exactly this loss. */
+  /** Token that an administrator must supply to confirm this data loss. */
   token: string;
   partitions: number[];
   /** Partitions of which no data remains. */
@@ -74,8 +75,9 @@ export interface ClusterStatus {
   partitionCount: number;
   replicationFactor: number;
   /**
-   * `degraded` means that all partitions are available, but some are under-replicated or have fewer than three
-   * replicas. `halted` requires an administrator. `standby` means that another controller is active.
+   * Overall state of the cluster. `degraded` means that all partitions are available, but some are
+   * under-replicated or have fewer than three replicas. `halted` requires an administrator. `standby` means
+   * that another controller is active.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable' | 'halted' | 'standby';
   /** A human-readable summary, such as `3 partitions under-replicated`. */
@@ -87,7 +89,10 @@ export interface ClusterStatus {
   unconfirmedDataLoss: DataLossStatus | null;
   /** The earliest release to which the cluster can be rolled back, or null if there is no ring. */
   minRollbackVersion: string | null;
-  /** The configuration that running workers reject. Omitted if there is none. */
+  /**
+   * The workers that have rejected a configuration update, each with the kind of configuration. Omitted if
+   * there are none.
+   */
   rejectedConfiguration?: { worker: WorkerId; kind: ConfigurationKind }[];
   /** The error that prevents restoring the cluster from a backup. Omitted if there is none. */
   restoreFailure?: RestoreFailure;

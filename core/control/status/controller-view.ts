@@ -17,7 +17,8 @@ export interface ControllerView {
   /** Whether the ring store is known to have no ring. */
   isAbsent: boolean;
   /**
-   * The cluster incarnation from the ring metadata (`core/ring/ring-metadata.ts`), or '' if none is recorded.
+   * ID of the cluster incarnation, which changes whenever the ring configuration is created or recovered. ''
+   * if none is recorded. See `core/ring/ring-metadata.ts`.
    */
   life: string;
   /** Timeline number. It increases with each confirmed data loss, and is 0 if there was none. */
@@ -27,7 +28,9 @@ export interface ControllerView {
   workers: WorkerDirectory;
   /** Reason why the controller has halted until an administrator intervenes, or '' if it is running. */
   halted: string;
-  /** Describes what the controller is waiting for before it has a ring. */
+  /**
+   * Status text that describes what the controller is waiting for, while it has no ring configuration yet.
+   */
   waitingFor: string;
   /** The error that prevents restoring the cluster from a backup, if any. */
   restoreFailure?: RestoreFailure;

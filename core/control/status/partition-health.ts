@@ -22,7 +22,7 @@ export class PartitionHealthTracker {
   private withoutQuorum = 0;
 
   /**
-   * Updates the state. Call it in every planning pass.
+   * Updates the health of all partitions. Call it in every planning pass.
    *
    * @param absent - The partitions that lack a majority, with the reason.
    */
@@ -71,9 +71,15 @@ export class PartitionHealthTracker {
   }
 }
 
-/** Delay before reporting. A failover takes one to two seconds once the failure is confirmed. */
+/**
+ * Time for which a partition may be without a serving primary before it is reported as unavailable, in
+ * milliseconds. A normal failover takes one to two seconds.
+ */
 const failoverMs = 10_000;
-/** Shorter delay after a failed failover, whose reason is known. A transient failure is retried by then. */
+/**
+ * Time after which a partition whose failover has failed is reported as unavailable, in milliseconds. It
+ * leaves time to retry after a transient failure.
+ */
 const failedFailoverMs = 3_000;
 
 /**
@@ -86,7 +92,10 @@ class UnavailablePartitionTracker {
   /** Reason why the last reconfiguration of each partition failed. */
   private readonly failures = new Map<number, Pick<ReconfigurationOutcome, 'reason' | 'lostData'>>();
 
-  /** Updates the state. Call it in every planning pass. */
+  /**
+   * Records which partitions currently have no primary that can commit writes. Call it in every planning
+   * pass.
+   */
   update(view: PlannerInput): void {
     view.record.partitions.forEach((record, partition) => {
       if (servingPrimaryReport(view, partition) === null || !reachesQuorum(view, record)) {

@@ -7,7 +7,7 @@ export interface RepairBacklog {
   missing: number;
   /** Intact replicas that the desired placement puts on another worker. */
   misplaced: number;
-  /** Learners that are being built. */
+  /** Number of new replicas (learners) that are still catching up. */
   joining: number;
   corrupt: number;
 }

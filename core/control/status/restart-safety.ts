@@ -26,10 +26,16 @@ export interface RestartSafety extends RestartSafetySnapshot {
 
 type Known = Pick<WorkerStatus, 'id' | 'state'>;
 
-/** States in which a worker is not serving or is about to stop, so restarting it loses nothing. */
+/**
+ * States in which a worker is not serving or is about to stop, so that restarting it does not reduce
+ * availability.
+ */
 const downStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
 
-/** Describes what to wait for before another worker may stop, given the `others`. Returns '' if nothing. */
+/**
+ * Returns a description of what must happen before a worker can be restarted safely, or '' if it can be
+ * restarted now. `others` lists all other workers.
+ */
 export function describeRestartBlocker(others: readonly Known[], isFullyReplicated: boolean): string {
   for (const { id, state } of others) {
     if (state === 'starting') return `the first heartbeat of ${id}`;
@@ -38,7 +44,7 @@ export function describeRestartBlocker(others: readonly Known[], isFullyReplicat
   return isFullyReplicated ? '' : 'all partitions to be fully replicated';
 }
 
-/** Returns the restart safety of every known worker. */
+/** Returns, for every known worker, whether it can be restarted safely and, if not, the reason. */
 export function restartSafety(
   controllerView: ControllerView,
   { workers, partitions }: ClusterStatus = buildClusterStatus(controllerView),
@@ -74,7 +80,10 @@ function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
   return needed;
 }
 
-/** Assumes that a voter is in sync right after a change, when the primary has not yet reported on it. */
+/**
+ * Returns whether a voter is in sync with its primary. Right after a reconfiguration, when the primary has
+ * not reported yet, the voter is assumed to be in sync.
+ */
 function isInSync(view: PlannerInput, partition: number, voter: ReplicaIdentity): boolean {
   const report = servingPrimaryReport(view, partition);
   if (report === null || view.isSettling(partition)) return true;

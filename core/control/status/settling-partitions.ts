@@ -13,20 +13,23 @@ import {
   type PlannerInput,
 } from '../planning/planner-input.js';
 
-/** Grace period, in heartbeats. It covers the wait for the next heartbeat, plus a lost one. */
+/**
+ * Number of heartbeat intervals for which a partition may be out of sync after a planned change before it is
+ * reported as under-replicated. It allows for one lost heartbeat.
+ */
 const settleHeartbeats = 3;
 
 export class SettlingPartitionTracker {
   /**
-   * Time since which each partition has not been in sync. -Infinity means that a replica has been missing
-   * since then, so there is no grace period.
+   * Time since which each partition has been out of sync. The value is -Infinity if the partition has also
+   * lost a replica, which disables the grace period.
    */
   private readonly outOfSyncSince = new Map<number, number>();
   /** Time since which each partition has had neither a serving primary nor a reconfiguration in progress. */
   private readonly notServingSince = new Map<number, number>();
   private settleMs = 0;
 
-  /** Updates the state. Call it in every planning pass. */
+  /** Records which partitions are currently out of sync or not serving. Call it in every planning pass. */
   update(view: PlannerInput): void {
     this.settleMs = settleHeartbeats * view.limits.heartbeatIntervalMs;
     for (const partition of view.record.partitions.keys()) {
@@ -40,7 +43,8 @@ export class SettlingPartitionTracker {
   }
 
   /**
-   * Returns whether the partition is within the grace period, with no replica missing since it was in sync.
+   * Returns whether the partition has been out of sync only briefly and has lost no replica, so that it
+   * should not yet be reported as under-replicated.
    */
   isSettling(partition: number, now: number): boolean {
     return now - (this.outOfSyncSince.get(partition) ?? now) < this.settleMs;

@@ -37,7 +37,10 @@ export class ControllerStats {
   misplacedPlaced = 0;
   suspected = 0;
   lost = 0;
-  /** For each worker, the last boot whose connection closed, and when it did. */
+  /**
+   * For each worker, the time at which its connection last closed, and the process (store ID and boot count)
+   * that was connected.
+   */
   private readonly ended = new Map<WorkerId, EndedBoot>();
   /** Time since which each partition that is failing over has had no primary. */
   private readonly downSince = new Map<number, number>();
@@ -47,7 +50,10 @@ export class ControllerStats {
     this.ended.set(id, { storeId, bootCount, at: now });
   }
 
-  /** Records the start of tasks. `record` is the ring that they were planned on. */
+  /**
+   * Records the start time of failovers, for the duration metrics. `record` is the ring configuration on
+   * which the tasks were planned.
+   */
   tasksStarted(
     tasks: readonly ReconfigurationTask[],
     record: RingRecord,

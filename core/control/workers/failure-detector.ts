@@ -27,7 +27,10 @@ interface Suspicion {
 }
 
 const relaysMax = 2;
-/** Grace period after the first message from any worker, for the others that became unresponsive with it. */
+/**
+ * Time that the remaining workers are given to respond when the controller regains contact after losing it
+ * with all workers, in milliseconds.
+ */
 const lateMs = 1_500;
 
 export class FailureDetector {
@@ -159,8 +162,9 @@ export class FailureDetector {
   }
 
   /**
-   * Returns whether all live peers that report on the worker, and at least two, have lost their connection to
-   * it. The worker must also have missed a heartbeat, so that a brief reconnect does not count.
+   * Returns whether other workers report this worker as down. That requires at least two live peers to have
+   * lost their connection to it, and none to be connected. The worker must also have missed a heartbeat, so
+   * that a brief reconnect does not count.
    */
   private isReportedDown(worker: WorkerRecord, now: number): boolean {
     let complaints = 0;

@@ -120,7 +120,10 @@ export class LocalStoreRegistry {
     return !this.isSaved && now - this.savedAt >= saveEveryMs;
   }
 
-  /** Records a store report. Returns whether the ring must be reread before the store can be checked. */
+  /**
+   * Records a worker's report about its local store. Returns whether the persisted ring must be reread before
+   * the local store can be verified.
+   */
   recordReport(worker: WorkerRecord, report: StoreReport, now: number): boolean {
     const before = worker.store;
     const isFirst = before?.report.runId !== report.runId;
@@ -188,8 +191,8 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * After a confirmed loss, treats the remaining stores as current regardless of their earlier reports, and
-   * instructs all workers to trust them.
+   * Trusts the local stores that remain after an administrator has confirmed a data loss, even if they looked
+   * stale, and instructs all workers to trust them too.
    */
   private trustSurvivors({ partitions }: RingRecord): void {
     const named = partitions.filter(isDataLossConfirmed).flatMap(({ voters }) => voters);
@@ -220,7 +223,10 @@ export class LocalStoreRegistry {
     return known === undefined ? '' : detectStaleDisk(known, runs);
   }
 
-  /** Returns whether the store is unknown, and has served before this ring existed or in a newer ring. */
+  /**
+   * Returns whether a worker's local store is left over from another cluster: this cluster does not know it,
+   * and it either predates the cluster or has a newer ring version.
+   */
   private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerRecord, record: RingRecord): boolean {
     const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
     const isEarlier = synced > 0 && synced <= this.epochsAbove;
@@ -232,7 +238,8 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether an untrusted store is from another cluster, so that its data may exist nowhere else here.
+   * Returns whether an untrusted local store comes from another cluster, in which case it may have data that
+   * this cluster lacks.
    */
   private isOfAnotherCluster(
     { id, distrustReason }: WorkerRecord,
@@ -275,7 +282,10 @@ export class LocalStoreRegistry {
   }
 }
 
-/** Returns whether every partition has a fence quorum of compared voters, which would reveal a newer ring. */
+/**
+ * Returns whether, in every partition, a quorum of voters has reported promised epochs that were checked
+ * against the ring configuration. If a newer configuration existed, one of them would have revealed it.
+ */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {
     const checked = voters.filter((voter) => arePromisesChecked(workers.get(voter.id), voter));

@@ -30,13 +30,16 @@ export interface WorkerRecord {
   ringSentAt: number;
   /** The access policy that the worker last reported, or null if it has not reported one. */
   access: { version: number; hash: string } | null;
-  /** Time at which the access policy was last sent to this boot. */
+  /** Time at which the access policy was last sent to the worker's current process. */
   accessSentAt: number;
   /** The kinds of configuration that the worker rejects, as last reported by this boot. */
   rejectedConfiguration: readonly ConfigurationKind[];
-  /** Whether this boot has reported all its replicas. */
+  /** Whether the worker has reported all its replicas since it last started. */
   complete: boolean;
-  /** Whether the worker's earlier promises have been compared with the ring. */
+  /**
+   * Whether the epochs that the worker has promised were checked against the ring configuration, to detect an
+   * outdated ring.
+   */
   compared: boolean;
   /** Number of complete replica reports received. */
   completeReports: number;
@@ -45,11 +48,17 @@ export interface WorkerRecord {
   peers: Map<WorkerId, PeerConnectivity>;
   /** Time at which the worker last reported its peer connections. */
   peersAt: number;
-  /** This boot's latest store report and the time of its first one, or null if there has been none. */
+  /**
+   * The worker's latest report about its local store, and the time of the first such report since it started.
+   * Null if there has been none.
+   */
   store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null;
   /** Reason why the store is not trusted and will not get a vote, or '' if there is none. */
   distrustReason: string;
-  /** Why its store must be replaced although it still votes; '' if it need not. */
+  /**
+   * Reason why the worker's local store must be replaced although it can still vote, or '' if no replacement
+   * is needed.
+   */
   retirement: string;
   /** Whether the store belongs to a clone of this cluster or to an earlier cluster. */
   isOfAnotherCluster: boolean;
@@ -149,8 +158,8 @@ export class WorkerDirectory {
 }
 
 /**
- * Returns false for a stale message, which is not from the boot on the open connection or, without a
- * connection, is from an earlier boot of the known store.
+ * Returns whether a message comes from the worker's current process, as opposed to being a delayed message
+ * from before a restart.
  */
 export function isFromCurrentBoot(worker: WorkerRecord, storeId: string, bootCount: number): boolean {
   if (worker.connected) return worker.storeId === storeId && worker.bootCount === bootCount;
@@ -232,7 +241,10 @@ export function isWorkerUp(worker: WorkerRecord | undefined, identity: ReplicaId
   return worker.liveness === 'alive' || worker.liveness === 'suspected';
 }
 
-/** Returns whether this store's promises have been compared with the ring since the worker started. */
+/**
+ * Returns whether the epochs that a worker's local store has promised were checked against the ring
+ * configuration since the worker started.
+ */
 export function arePromisesChecked(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
   return worker?.storeId === storeId && worker.compared;
 }
@@ -247,7 +259,10 @@ export function isEligibleForRole(worker: WorkerRecord | undefined): boolean {
   );
 }
 
-/** Returns whether the worker is fit and has reported all its replicas, so nothing about it is pending. */
+/**
+ * Returns whether the worker is alive, is staying in the cluster, has free disk space and has reported all
+ * its replicas.
+ */
 export function isWorkerStable(worker: WorkerRecord): boolean {
   return isEligibleForRole(worker) && worker.complete;
 }

@@ -49,9 +49,8 @@ function snapshotTimeoutMs(limits: Limits): number {
 }
 
 /**
- * Returns the pause before the next chunk is requested, in milliseconds. The pause is capped, even if that
- * exceeds the rate limit: otherwise a large value at a low rate would hit a timeout on either side, and the
- * transfer would restart indefinitely.
+ * Returns the delay before requesting the next snapshot chunk, in milliseconds, which enforces the transfer
+ * rate limit. The delay is capped so that a large chunk at a low rate cannot make the transfer time out.
  */
 function chunkPauseMs(bytes: number, limits: Limits): number {
   const paceMs = (bytes * 1_000) / limits.maxTransferRate;
@@ -123,8 +122,8 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Handles the leader's report of how much of this log it shares, sent before a snapshot replaces the log.
-   * Stops the sync if it would lose committed entries.
+   * Handles the message in which the leader states up to which position its log matches this replica's.
+   * Aborts the sync if replacing the local log would lose committed entries.
    */
   shared(from: WorkerId, message: PeerMessageOf<'shared'>): void {
     const found = this.receiverFor(from, message);
@@ -185,9 +184,9 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Returns the entries that follow a snapshot received within the synced epoch. Such a snapshot replaces
-   * only the table; the local log is not truncated. Returns null if the snapshot is too old, that is, if the
-   * entries after it are no longer in memory.
+   * Returns the log entries to keep after a snapshot that replaces only the table, because the log is already
+   * in sync with the leader. Returns null if the snapshot is so old that those entries are no longer in
+   * memory.
    */
   private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
     return snapshot.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(snapshot.atSeq);
@@ -299,7 +298,7 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Starts a sync within the synced epoch, for a follower that lags so far that the leader has compacted the
+   * Starts a sync without an epoch change, for a follower that lags so far that the leader has compacted the
    * entries it needs next. Returns null if the replica is in another epoch or busy.
    */
   private receiverWithin(

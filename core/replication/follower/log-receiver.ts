@@ -59,7 +59,8 @@ export class LogReceiver {
   }
 
   /**
-   * Promises an epoch. The promise is enforced in memory immediately, but reported only once it is durable.
+   * Makes the replica promise `epoch`, so that it rejects messages from lower epochs. The promise is enforced
+   * immediately, but reported only once it is on disk.
    */
   promise(replica: Replica, epoch: number): void {
     assert(epoch > replica.promisedEpoch, 'the promised epoch must increase', {

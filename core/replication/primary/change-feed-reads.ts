@@ -58,7 +58,10 @@ export class ChangeFeedReader {
     if (!isRead) this.answer(done, tooMany);
   }
 
-  /** Returns the commit position, with a lease or a quorum: a deposed primary may lack acknowledged writes. */
+  /**
+   * Responds with the partition's current commit position. Leadership is first confirmed by a read lease or a
+   * quorum, because a deposed primary may lack acknowledged writes.
+   */
   private readEnd(replica: Replica, leader: Leader, done: ChangesCallback): void {
     const through = positionAt(replica, replica.log.commitSeq);
     const found: ChangesOutcome = { type: 'found', entries: [], through };
@@ -134,8 +137,9 @@ function positionAt({ log }: Replica, seq: number): Version {
 }
 
 /**
- * Returns whether the log can be read from a position: the entries after it are retained, and the position is
- * still in the same epoch. After a restore or an unsafe recovery, another epoch may have reused it.
+ * Returns whether a change feed can resume from the given log position. The later entries must not have been
+ * compacted, and the position's epoch must match the log, because a restore or unsafe recovery can reuse
+ * sequence numbers.
  */
 export function isLogRetainedFrom(log: KnownEpochs, { epoch, seq }: Version): boolean {
   if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;

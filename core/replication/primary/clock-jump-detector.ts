@@ -20,7 +20,7 @@ export class ClockJumpDetector {
    * step.
    */
   private gapMs: number | null = null;
-  /** The offset when a clock jump was last counted. */
+  /** Offset of the wall clock from the monotonic clock when a clock jump was last counted in the metrics. */
   private countedGapMs = 0;
 
   constructor(private readonly context: ReplicaContext) {}

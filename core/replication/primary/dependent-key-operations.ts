@@ -1,7 +1,7 @@
 /**
- * Computes the changes that attach a dependent key to its owner and that delete it with the owner. An owner
- * cannot be deleted or expire while it has dependents: the request is rejected, and the caller must delete
- * the dependents first.
+ * Computes the changes for dependent keys, which are deleted together with another key, their owner. An owner
+ * key cannot be deleted or expire while it has dependents: the request is rejected, and the caller must
+ * delete the dependents first.
  */
 import { toKeyString } from '../../protocol/wire/entry.js';
 import {
@@ -44,12 +44,18 @@ export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcom
   return { ...notApplied('unavailable', 'its dependent keys must be deleted first'), owners };
 }
 
-/** Returns the owners in an outcome built by `blockedByOwners`, or null for any other outcome. */
+/**
+ * Returns the owner keys whose dependent keys blocked a write, or null if the write was not blocked by
+ * dependent keys.
+ */
 export function blockingOwners(outcome: WriteOutcome): readonly BlockingOwner[] | null {
   return 'owners' in outcome ? (outcome as BlockedOutcome).owners : null;
 }
 
-/** Returns whether a key has dependents, given its dependents marker. */
+/**
+ * Returns whether a key has dependent keys. `marker` is the internal row that exists for every key with
+ * dependents.
+ */
 export function isOwner(marker: Row | null): boolean {
   return marker !== null && isRuleEnabled('dependents-deleted-first');
 }
@@ -106,8 +112,9 @@ export function deleteDependent(
 }
 
 /**
- * Returns the changes that make an expired owner non-renewable. Otherwise a client could renew an owner whose
- * dependents are partly deleted. Returns null if the owner has already been renewed or is not due.
+ * Returns the changes that prevent further TTL renewals of an expired owner key, so that a client cannot
+ * revive it while its dependent keys are being deleted. Returns null if the key has been renewed or has not
+ * expired.
  */
 export function sealExpiredOwner(
   key: Uint8Array,

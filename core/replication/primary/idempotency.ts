@@ -13,7 +13,7 @@ export interface IdempotencyRecord {
   version: Version;
   created: boolean;
   kind: 'put' | 'delete';
-  /** CRC-32 of the request; 0 in a scoped record. */
+  /** CRC-32 of the request, used to recognize a retry. 0 if the record ID already identifies the request. */
   digest: number;
   /** The encoded result of a transaction, one character per byte. */
   result?: string;
@@ -21,7 +21,7 @@ export interface IdempotencyRecord {
 
 /** The result of looking up a write's idempotency key in the table. */
 export interface IdempotencyLookup {
-  /** The scoped record ID of the write. */
+  /** ID under which the write's idempotency record is stored (see `core/protocol/model/idempotency.ts`). */
   recordId: string;
   /** The record with the same scope, or else the unscoped record with the same idempotency key. */
   reply: IdempotencyRecord | null;
@@ -31,7 +31,10 @@ type RecordIdentity = Pick<EntryContent, 'idempotencyKey' | 'digest'>;
 
 const noRecord: RecordIdentity = { idempotencyKey: '', digest: 0 };
 
-/** Returns the sequence number of the write's record if its entry is not applied to the table yet. */
+/**
+ * Returns the sequence number of the log entry that has this write's idempotency key, or undefined if there
+ * is none among the entries not yet applied to the table.
+ */
 export function unappliedRecordSeq(
   leader: Leader,
   operation: WriteOperation,
@@ -54,7 +57,10 @@ export function isRetryOf(
   return record.digest === requestDigest(operation, context.checksum);
 }
 
-/** Returns the idempotency fields of the log entry for a write. `lookup` is null if it has no such key. */
+/**
+ * Returns the idempotency fields of a write's log entry. `lookup` is null if the write has no idempotency
+ * key.
+ */
 export function buildIdempotencyFields(
   context: ReplicaContext,
   operation: WriteOperation,
@@ -67,8 +73,9 @@ export function buildIdempotencyFields(
 }
 
 /**
- * Returns false if a member of the ring was last seen without the `idem` capability. If that worker became
- * primary, it would not find a scoped record and would apply a retry again.
+ * Returns whether all workers support idempotency records that are scoped to a data key (the `idem`
+ * capability). A primary without that support would not find such a record, and would apply a retried write
+ * twice.
  */
 function allMembersReadScopedRecords({ ring, self, peers, peerBoots }: ReplicaContext): boolean {
   return Object.keys(ring?.members ?? {}).every((id) => {

@@ -21,8 +21,8 @@ const probeEntriesBytesMax = 16 * 1024;
 /** Maximum number of unacknowledged entries per follower. Beyond it, sending waits for acknowledgements. */
 const windowEntriesMax = 4_096;
 /**
- * Lag after which a follower with a full disk is offered a snapshot, in milliseconds. The offer is repeated
- * every `reofferIntervalMs`.
+ * Replication lag after which a follower with a full disk is offered a snapshot, in milliseconds. The offer
+ * is repeated every `reofferIntervalMs`.
  */
 const leftBehindMs = 10_000;
 const reofferIntervalMs = 30_000;
@@ -83,9 +83,11 @@ export class LogSender {
   }
 
   /**
-   * Sends the next entries to a follower, or an empty append if there are none and `empty` is set. Only
-   * entries that were submitted to the local log are sent, because a leader that steps down reports later
-   * ones as not applied.
+   * Sends the next log entries to a follower. If there are none and `empty` is set, sends an empty append as
+   * a heartbeat.
+   *
+   * Entries are sent only after they were submitted to the local log, so that a leader that steps down can
+   * safely report the others as not applied.
    */
   private sendNext(replica: Replica, leader: Leader, progress: FollowerProgress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
@@ -252,8 +254,8 @@ export class LogSender {
   }
 
   /**
-   * Distrusts a follower that has fewer entries than it acknowledged. It has lost data, although its local
-   * store ID is unchanged.
+   * Stops replicating to a follower that has fewer entries than it previously acknowledged, which means that
+   * its disk has lost data.
    */
   private distrust(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     if (!isRuleEnabled('lost-acks-detected')) return;

@@ -17,7 +17,10 @@ const clocksMax = 1_000;
 
 /** Tracks the offset of one peer's monotonic clock from the local one. */
 export class PeerClock {
-  /** Largest offset seen in this window. It comes from the message with the shortest transit time. */
+  /**
+   * Largest offset of the peer's clock from the local clock in the current observation window, in
+   * milliseconds.
+   */
   private aheadMs = -Infinity;
   private aheadBeforeMs = -Infinity;
   private windowEndsAt = -Infinity;

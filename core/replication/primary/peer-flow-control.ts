@@ -9,8 +9,8 @@ import type { Replica } from '../state/replica.js';
 /** Send queue size at which large batches must wait, in bytes. */
 const shareBytes = 1024 * 1024;
 /**
- * Send queue limits for sync segments. They are higher because a replica cannot vote until it is synced, and
- * a sync in progress has priority over a new one.
+ * Send queue sizes at which the first and the later messages of a log sync must wait, in bytes. They exceed
+ * the limit for normal replication, because a replica cannot vote until its sync has finished.
  */
 const syncBytes = { first: 4 * 1024 * 1024, next: 8 * 1024 * 1024 };
 

@@ -68,7 +68,10 @@ interface Target {
 
 type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
 
-/** Limit for the values of the jobs that one entry releases. A single job may exceed it. */
+/**
+ * Maximum total size of the job values that one log entry returns to their queues, in bytes. A single job may
+ * exceed it.
+ */
 const freedBytesMax = 1024 * 1024;
 
 /** Adds a job under the generated key `job`. It is delayed by `by` milliseconds. */
@@ -87,7 +90,10 @@ export function enqueueJob(
   };
 }
 
-/** Delivers `job`, the first available job of the operation's queue, for `by` milliseconds. */
+/**
+ * Claims `job`, the first available job of a queue, for a consumer. The claim lasts for the operation's `by`
+ * milliseconds.
+ */
 export function claimJob(
   { key: queue, by, value }: TransactionOperation,
   job: Uint8Array,
@@ -124,8 +130,11 @@ export function renewClaim(
 }
 
 /**
- * Ends a claim or delay. With `by` 0 it ends now; otherwise only if its deadline is still `by` and has passed.
- * A non-empty `value` cancels the delivery, so that it does not count as an attempt.
+ * Ends a job's claim or delay, which makes the job available again or, if it has no attempts left,
+ * dead-letters it.
+ *
+ * If the operation's `by` is 0, this happens immediately. Otherwise `by` is the expected expiry time, which
+ * must still be current and have passed. If `value` is not empty, the delivery does not count as an attempt.
  */
 export function releaseJob(
   { key: job, by: at, value }: TransactionOperation,
@@ -148,8 +157,8 @@ export function releaseJob(
 }
 
 /**
- * Ends a claim, and delays the job by `by` milliseconds, or by its backoff if `value` is not empty. `min` is a
- * lower bound for the attempt count.
+ * Ends a job's claim and postpones its next delivery. The delay is the operation's `by` milliseconds or, if
+ * `value` is not empty, the backoff of the retry policy. `min` is a lower bound for the attempt count.
  */
 export function deferJob(
   { key: job, by, value, min }: TransactionOperation,

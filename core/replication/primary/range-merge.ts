@@ -82,7 +82,7 @@ function rowOf({ key, version, contentType, value }: EntryChange, { wanted }: Ra
   return { key, version, contentType, value: wanted === 'values' ? value : noValue };
 }
 
-/** A row with its precomputed `toKeyString`, which costs more to build than to compare. */
+/** A row together with its key as a string, which is precomputed to speed up sorting. */
 export interface KeyedRow {
   row: RangeRow;
   text: string;

@@ -64,12 +64,18 @@ export function dropLeases(context: ReplicaContext): void {
   }
 }
 
-/** Returns the first round whose acknowledgements can confirm a read that arrives now. */
+/**
+ * Returns the number of the first replication round that can confirm leadership for a read that arrives now.
+ * Only messages sent after the read arrived count.
+ */
 export function confirmingRound(leader: Leader): number {
   return isRuleEnabled('fresh-confirmation') ? leader.round + 1 : Math.min(leader.round, 1);
 }
 
-/** Returns whether a quorum has acknowledged `round` or a later round. */
+/**
+ * Returns whether a quorum has confirmed this leader by acknowledging replication round `round` or a later
+ * one.
+ */
 export function isConfirmed(leader: Leader, round: number): boolean {
   return hasQuorumWhere(leader, (progress) => progress.synced && progress.ackedRound >= round);
 }

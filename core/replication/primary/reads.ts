@@ -22,7 +22,10 @@ import type { CachedRow } from '../state/row-cache.js';
 import { notApplied } from './admission.js';
 import { confirmingRound, stalenessMs, hasLease, isConfirmed, isServing } from './read-lease.js';
 
-/** Marks a key that has an unapplied entry in memory, so the table need not be read. */
+/**
+ * Placeholder cache result for a key whose latest value is in the in-memory log, so that the table need not
+ * be read.
+ */
 const isUnapplied: CachedRow = { version: null, row: null };
 
 /** Serves reads and queues those that wait for a quorum or a commit. */
@@ -165,8 +168,8 @@ function isReady(replica: Replica, leader: Leader, read: PendingRead, leased: bo
 }
 
 /**
- * Returns the `toKeyString` of an operation's key. It is cached, because it is needed both before and after the
- * table read.
+ * Returns an operation's key as a string. The string is cached on the operation, because it is needed both
+ * before and after the table read.
  */
 export function operationKeyString(operation: Operation): string {
   operation.keyText ??= toKeyString(operation.key);

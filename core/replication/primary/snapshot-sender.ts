@@ -14,8 +14,8 @@ import type { Replica } from '../state/replica.js';
 const chunkBytes = 256 * 1024;
 const idleMs = 10_000;
 /**
- * Maximum number of resends of one chunk. Beyond that, the receiver evidently cannot use it, and a new
- * snapshot may succeed.
+ * Maximum number of times that one snapshot chunk is resent. After that, the transfer is aborted so that it
+ * can restart with a new snapshot.
  */
 const resendsMax = 3;
 

@@ -72,7 +72,10 @@ export interface EvaluatedTransaction {
   deadLettered?: number;
 }
 
-/** Allows the trailing newline of a counter that was written with `echo` or an editor. */
+/**
+ * Matches the stored value of a counter. A trailing newline is allowed, because the value may have been
+ * written with `echo` or an editor.
+ */
 const integerPattern = /^-?\d{1,16}(?:\r?\n)?$/;
 
 /**
@@ -140,9 +143,10 @@ export function evaluateTransaction(
 }
 
 /**
- * Defers a transaction that deletes owners until their dependent keys are deleted; it is then evaluated again.
- * A transaction that observes such a key is rejected: it would see the effect of its own deletion, and could
- * fail although keys are already gone.
+ * Postpones a transaction that deletes keys with dependent keys, until those dependents have been deleted.
+ *
+ * The transaction is rejected instead if it reads or checks one of the dependents, because it could then fail
+ * after they are already gone.
  */
 function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
   const { owners } = state;
@@ -302,7 +306,10 @@ export function encodeEvaluatedTransaction({
   return packChanges(changes, kept);
 }
 
-/** Returns `key` as an owner if it has dependents that block its deletion; otherwise an empty list. */
+/**
+ * Returns a one-element list that describes `key` if its dependent keys block its deletion, and otherwise an
+ * empty list.
+ */
 export function findBlockingOwners(
   { replica, leader, stored }: { replica: Replica; leader: Leader; stored: StoredRows },
   key: Uint8Array,

@@ -32,8 +32,8 @@ interface PauseRequest {
 }
 
 /**
- * A confirmation in progress. It completes outside the state machine's steps, so the response is sent on the
- * next tick.
+ * The pending confirmation of the log positions that were reported for a consistent cut. Its result is sent
+ * to the controller on the tick after it completes.
  */
 interface Confirmation {
   pause: PauseRequest;

@@ -5,13 +5,17 @@
  * halves on a late commit. Writes beyond the window wait at their sender.
  */
 
-/** Minimum window: one value of the default maximum size. */
+/** Minimum size of the congestion window, in bytes. It fits one value of the default maximum size. */
 const bytesMin = 1024 * 1024;
-/** Initial window: two such values, so that one is synced while the next is sent. */
+/**
+ * Initial size of the congestion window, in bytes. It fits two values of the default maximum size, so that
+ * one can be written to disk while the next is sent.
+ */
 const bytesAtFirst = 2 * 1024 * 1024;
 const bytesMax = 32 * 1024 * 1024;
 /**
- * Window growth per timely commit, as a fraction of the value's size: before and after the first late commit.
+ * Growth of the congestion window per timely commit, as a fraction of the committed value's size. `first`
+ * applies until a commit has been late, and `later` afterwards.
  */
 const growth = { first: 1, later: 1 / 4 };
 /**

@@ -241,8 +241,8 @@ export class WriteHandler {
   }
 
   /**
-   * Returns an outcome that adds no log entry. It waits until the state that it depends on is committed, and
-   * is then confirmed like a read.
+   * Responds to a write that changes nothing, such as one whose precondition failed. As for a linearizable
+   * read, the response waits until the state that it observed is committed and leadership is confirmed.
    */
   private answerAsRead(
     replica: Replica,

@@ -75,7 +75,10 @@ export class Fencing {
     return this.fences.length > 0;
   }
 
-  /** Responds to the fences whose promises are durable and whose granted leases have expired. */
+  /**
+   * Responds to each pending fence request once the promised epoch is on disk and the read leases that this
+   * worker granted have expired.
+   */
   settle(): void {
     const { now, quietUntil } = this.context;
     this.fences = this.fences.filter((fence) => {

@@ -53,8 +53,8 @@ export class Handover {
   }
 
   /**
-   * Releases the read leases and notifies the controller, once all entries are committed and the target has
-   * them.
+   * Releases the read leases and notifies the controller, once all log entries are committed and the replica
+   * that is taking over has them.
    */
   reportIfCaughtUp(replica: Replica, leader: Leader, pause: WritePause): void {
     if (

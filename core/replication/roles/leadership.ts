@@ -239,8 +239,9 @@ export class Leadership {
   }
 
   /**
-   * Resolves writes from earlier epochs once this replica is synced with the ring's configuration. Writes
-   * that time out first get an unknown outcome.
+   * Determines the outcome of writes that were in flight when this replica stepped down as leader. That is
+   * possible once the replica has synced with the new primary. Writes that time out before then get an
+   * unknown outcome.
    */
   resolve(replica: Replica, record: PartitionRecord): void {
     if (replica.unresolved.length === 0) return;

@@ -1,4 +1,7 @@
-/** Deletes a replica that the ring excludes: first its log, then its table rows. The promise is retained. */
+/**
+ * Deletes a replica that the ring configuration no longer lists: first its log, then its table rows. Its
+ * promised epoch is retained.
+ */
 import type { PartitionRecord } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';

@@ -121,9 +121,10 @@ export class RingReconciler {
   }
 
   /**
-   * Returns whether the primary has confirmed that it has all committed entries of this replica. It may not,
-   * if an unsafe recovery took place while this disk was unavailable. The first call queries the primary and
-   * returns false; a later command uses the response.
+   * Returns whether this replica can be deleted safely, because the primary has confirmed that it has all of
+   * the replica's committed entries. After an unsafe recovery, the primary may lack some.
+   *
+   * The first call sends the query to the primary and returns false. A later call uses the response.
    */
   private isSpare(replica: Replica, { epoch, primary }: PartitionRecord): boolean {
     const { partition, shared } = replica;

@@ -32,11 +32,14 @@ export class VoteEligibility {
   distrustReason = '';
   /** Why the local store must be replaced although it is still trusted, or '' if it need not be. */
   private defect = '';
-  /** Why the store must be replaced once every partition can do without its vote; '' if it need not. */
+  /**
+   * Reason why the local store must be replaced once every partition has a quorum without it, or '' if no
+   * replacement is needed.
+   */
   private retirement = '';
   /**
-   * True if it may hold the only copy of some data. If it is quarantined, its files are then never deleted
-   * automatically.
+   * True if the local store may have the only copy of some data. If the store is quarantined, its files are
+   * then never deleted automatically.
    */
   private mayBeOnlyCopy = false;
   /** For each partition that was reset by an unsafe recovery, the last epoch before the reset. */
@@ -65,7 +68,8 @@ export class VoteEligibility {
   }
 
   /**
-   * Returns whether every other voter has confirmed that this boot matches its records of the local store.
+   * Returns whether every other voter of the partition has confirmed that this worker's disk was not rolled
+   * back.
    */
   private isComparedByVoters(partition: number): boolean {
     const { ring, self, peers } = this.context;
@@ -160,9 +164,11 @@ export class VoteEligibility {
   }
 
   /**
-   * Returns whether following the leader would delete committed entries. They are then kept for manual review,
-   * which requires replacing the store. The store keeps its vote until the controller revokes it, because its
-   * other partitions are intact and may need it for their quorum.
+   * Returns whether adopting the leader's log would delete committed entries from this replica.
+   *
+   * If so, the local store is marked for replacement, so that the entries are kept for manual review. It
+   * keeps voting until the controller revokes its vote, because other partitions may need it for their
+   * quorum.
    *
    * @param keptThrough - The last position that the leader's log shares with this replica.
    */

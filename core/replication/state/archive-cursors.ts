@@ -11,19 +11,21 @@ export interface ArchiveCursor {
 }
 
 /**
- * Compaction ignores the cursors while the logs of a worker are larger than this in total, so that a stalled
- * archiver cannot fill the disk.
+ * Total log size per worker, in bytes, above which compaction no longer waits for backup and log archive
+ * readers. It prevents a stalled reader from filling the disk.
  */
 export const archiveRetentionBytesMax = 256 * 1024 * 1024;
 
-/** Retains the entries after the cursor until the returned function is called. */
+/** Protects the log entries after `cursor` from compaction, until the returned function is called. */
 export function retainAfter(replica: Replica, cursor: ArchiveCursor): () => void {
   const cursors = (replica.archiveCursors ??= new Set());
   cursors.add(cursor);
   return () => void cursors.delete(cursor);
 }
 
-/** Returns the position of the slowest reader, or Infinity if there is none. */
+/**
+ * Returns the log position of the slowest backup or log archive reader, or Infinity if there is no reader.
+ */
 export function archivedSeq({ archiveCursors }: Replica): number {
   let least = Infinity;
   for (const { readSeq } of archiveCursors ?? []) least = Math.min(least, readSeq);

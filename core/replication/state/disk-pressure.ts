@@ -42,19 +42,21 @@ const reserveShareMax = 0.05;
 const keptShare = 0.5;
 const outsideShare = 0.25;
 /**
- * Hysteresis: free space must recover to this multiple of a threshold. Otherwise the level would flap with
- * every checkpoint.
+ * Factor by which free space must exceed a threshold before disk pressure is considered over. It keeps the
+ * pressure level from flapping with every checkpoint.
  */
 const hysteresis = 1.5;
 /**
- * Thresholds for the log's free space, as fractions of the reserve: new values are rejected below `least` and
- * accepted again at `again`. Both are below 1, because a table that has grown to its limit leaves only the
- * reserve, however much is deleted from it.
+ * Thresholds for the free space available to the log, as fractions of the disk reserve. New values are
+ * rejected below `least`, and accepted again at `again`.
+ *
+ * Both are below 1 because the table file never shrinks. Once it has filled the disk, the log has only the
+ * reserve.
  */
 const logShare = { least: 0.75, again: 0.85 };
 /**
- * Below this multiple of the reserve, entries are applied immediately, because unapplied entries count
- * against free space.
+ * Multiple of the disk reserve below which free space counts as scarce. Log entries are then applied to the
+ * table without delay, because unapplied entries count against free space.
  */
 const scarce = 2;
 /** Estimated disk usage per byte of entry, in the log and in the table. */

@@ -55,44 +55,50 @@ export interface FollowerProgress {
   /** False for a learner, whose acknowledgements and leases never count toward a quorum. */
   voter: boolean;
   state: ProgressState;
-  /** The position that it has acknowledged as durable in this epoch. */
+  /** The log position that the follower has acknowledged as durable in this epoch. */
   matchSeq: number;
   /** The round of the latest acknowledgement that confirmed `matchSeq`. */
   matchRound: number;
   /**
-   * True once its log has been reconciled in this epoch. Its acknowledgements count only while this is set.
+   * True once the follower's log has been reconciled with the leader's in this epoch. Its acknowledgements
+   * count only while this is set.
    */
   synced: boolean;
   /**
-   * The position that it had acknowledged in this epoch before it reported its log again. The new sync must
-   * reach at least this position.
+   * The log position that the follower had acknowledged in this epoch before it requested another sync. The
+   * new sync must reach at least this position.
    */
   mustHoldSeq: number;
   /** The next entry to send. Earlier entries are in flight or acknowledged. */
   nextSeq: number;
-  /** Rejections up to this round have already been handled by resending. */
+  /**
+   * The replication round at which the leader last started resending entries. The follower's rejections of
+   * earlier messages are ignored.
+   */
   rewoundAtRound: number;
   /** After a `busy` rejection, no entries are sent before this time. */
   retryAt: number;
-  /** True if it rejected the last entries. Only small batches are sent until it accepts one. */
+  /**
+   * True if the follower rejected the last entries as busy. Only small batches are sent until it accepts one.
+   */
   refusedEntries: boolean;
   /**
-   * Expiry time of the read lease that it granted, on the leader's clock. Until then, it responds to no
-   * fence. Leases from a quorum allow the leader to serve reads.
+   * Expiry time of the read lease that the follower granted, on the leader's clock. The follower does not
+   * help to elect another leader before then, so leases from a quorum allow the leader to serve reads.
    */
   leaseUntil: number;
-  /** The latest round that it has acknowledged. */
+  /** The latest replication round that the follower has acknowledged. */
   ackedRound: number;
   sentAt: number;
-  /** The commit position that was last sent to it. */
+  /** The commit position that was last sent to the follower. */
   sentCommitSeq: number;
   ackedAt: number;
   /**
-   * Send time of the latest message that it has acknowledged. At that time, it had not promised a higher
-   * epoch.
+   * Send time of the latest message that the follower has acknowledged. At that time, the follower still
+   * accepted this leader.
    */
   ackedSentAt: number;
-  /** True if entries are being read from disk for it. */
+  /** True if log entries are being read from disk to be sent to the follower. */
   reading: boolean;
   /** Identifies the sync in progress. A new report starts a new sync. */
   syncNumber: number;
@@ -100,15 +106,15 @@ export interface FollowerProgress {
   nextPart: (() => void) | null;
   snapshot: OutgoingSnapshot | null;
   /**
-   * The most chunks that any snapshot transfer to it has reached. A restarted transfer counts as progress
-   * only beyond this.
+   * The highest number of chunks that any snapshot transfer to the follower has reached. A restarted transfer
+   * counts as making progress only beyond this number.
    */
   sentChunks: number;
-  /** While its disk is full, no new snapshot is offered before this time. */
+  /** Earliest time at which another snapshot is offered to the follower while its disk is full. */
   reofferAt: number;
-  /** Its replication lag, for status and metrics. */
+  /** The follower's replication lag, for status and metrics. */
   readonly lag: LagSample;
-  /** Whether the latest heartbeat reported it as caught up. */
+  /** Whether the latest heartbeat to the controller reported the follower as caught up. */
   reportedCaughtUp: boolean;
 }
 

@@ -22,8 +22,8 @@ export type IdempotencyLimits = Pick<
 >;
 
 /**
- * Maximum time between two steps that counts as running, in ticks. Even an idle worker steps more often, so a
- * longer gap is a process pause.
+ * Gap between two events, in ticks, above which the process is assumed to have been paused. Even an idle
+ * worker handles events more often.
  */
 const ticksAwake = 10;
 

@@ -15,7 +15,10 @@ import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/me
 import { isRuleEnabled } from '../../safety-rules.js';
 import { changedKeys } from '../../protocol/wire/entry-changes.js';
 
-/** Maximum number of epoch starts that are retained and sent to peers. The latest are kept. */
+/**
+ * Maximum number of epoch boundaries (an epoch and its first log position) that a log retains and sends to
+ * peers. The latest are kept.
+ */
 export const epochStartsMax = 1_024;
 
 /** The state that the log writer has confirmed as durable. */
@@ -36,7 +39,10 @@ type Recovered = Pick<
 >;
 
 export class PartitionLog {
-  /** The log matches that of this epoch's leader, at least up to the start of the epoch. */
+  /**
+   * The latest epoch with whose leader this log has been reconciled. The log matches that leader's at least
+   * up to the start of the epoch.
+   */
   syncedEpoch: number;
   epochStarts: EpochStart[];
   lastSeq: number;

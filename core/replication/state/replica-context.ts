@@ -23,7 +23,7 @@ import { ReplicaStats } from './replica-stats.js';
 import { PeerBootHistory } from './peer-boot-history.js';
 import { createReplica, resetToDurable, type Replica } from './replica.js';
 
-/** A reading of both clocks. */
+/** A reading of the monotonic clock and the wall clock. */
 export interface ClockReading {
   /** Monotonic time, in milliseconds. */
   now: number;
@@ -45,7 +45,7 @@ export interface PeerState {
   hasCompared: boolean;
   /** The position of this worker's store that was last sent to the peer; -1 if none was. */
   sentPosition: number;
-  /** Its boot count is out of range, so its messages are ignored. */
+  /** True if the peer reported an implausibly high boot count, in which case its messages are ignored. */
   distrusted: boolean;
   lastSeenAt: number;
   clock: PeerClock;
@@ -64,7 +64,10 @@ export interface ControllerConnectionState {
   lastStoreReport: string;
   /** True if the controller accepts reports of rejected configuration. */
   takesConfiguration: boolean;
-  /** The rejected kinds that were last reported to it, joined by commas; null before the first report. */
+  /**
+   * The kinds of rejected configuration that were last reported to the controller, joined by commas. Null
+   * before the first report.
+   */
   reportedConfiguration: string | null;
 }
 
@@ -115,7 +118,10 @@ export class ReplicaContext {
    * original cluster until the clone's controller has sent a ring.
    */
   addressesKnown = false;
-  /** No fence is answered before this time, because leases granted before the restart may still be valid. */
+  /**
+   * Time before which this worker does not respond to fence requests, because read leases that it granted
+   * before its restart may still be valid.
+   */
   quietUntil = 0;
   /** Time of the last clock anomaly. Only leases requested after it are valid. */
   leasesFrom = -Infinity;

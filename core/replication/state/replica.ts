@@ -70,7 +70,7 @@ export interface Replica {
   readonly partition: number;
   promisedEpoch: number;
   durablePromise: number;
-  /** Modified only through its own methods. */
+  /** The replica's log. It is modified only through the methods of `PartitionLog`. */
   readonly log: Readonly<PartitionLog>;
   /** Number of this partition's log commands that have not completed. */
   writesInFlight: number;
@@ -94,7 +94,10 @@ export interface Replica {
    * this boot, the replica may lead only in higher epochs.
    */
   failedAppendEpoch: number;
-  /** The latest epoch in which it released its read leases. It acquires no further lease in that epoch. */
+  /**
+   * The latest epoch in which this replica, as primary, released its read leases. It acquires no further
+   * lease in that epoch.
+   */
   releasedEpoch: number;
   leader: Leader | null;
   receiver: ReceiverState | null;
@@ -114,8 +117,8 @@ export interface Replica {
   /** True if a table row failed its checksum. A snapshot must then replace the table. */
   corrupt: boolean;
   /**
-   * True if its corrupt log was discarded. It responds to no fence until it has been rebuilt, and its table
-   * retains the old rows until then.
+   * True if the replica's log was discarded because it was corrupt. Until the replica has been rebuilt, it
+   * does not respond to fence requests, and its table keeps the old rows.
    */
   lostLog: boolean;
   /** If `lostLog` is set, the position that the retained table rows reflect. */
@@ -128,11 +131,11 @@ export interface Replica {
   unresolved: UnresolvedWrite[];
   /** The positions that peers acknowledged while this replica was leader, by worker and local store. */
   acks: Map<string, AcknowledgedPosition>;
-  /** Monotonic time at which it was last known to have all committed entries, or null if unknown. */
+  /** Monotonic time at which the replica was last known to have all committed entries, or null if unknown. */
   freshAt: number | null;
   /**
-   * A commit position that it has received but not reached yet, or 0 if there is none. `awaitedAt` is the
-   * time of receipt.
+   * A commit position that the leader has announced but this replica has not reached yet, or 0 if there is
+   * none. `awaitedAt` is the time of the announcement.
    */
   awaitedSeq: number;
   awaitedAt: number;

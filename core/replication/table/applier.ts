@@ -23,8 +23,8 @@ const batchBytesMax = 32 * 1024 * 1024;
 /** Estimated size of the table and index pages that one entry modifies, excluding its value. */
 const pageBytesPerEntry = 12 * 1024;
 /**
- * The unapplied bytes are not counted exactly while the free disk space exceeds their estimate by this
- * factor.
+ * Factor by which free disk space must exceed the estimated size of the unapplied entries for the estimate to
+ * be used instead of an exact count.
  */
 const clearlyEnough = 8;
 /** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
@@ -37,8 +37,8 @@ const gatheredShare = { entries: 1 / 3, bytes: 1 / 4 };
  */
 const finishedShare = 1 / 120;
 /**
- * Maximum number of recorded acknowledgements of current and former peers. It matches the limit in a fence
- * response.
+ * Maximum number of peers whose acknowledged log positions a replica records. It matches the number that fits
+ * in a fence response.
  */
 const acksMax = 32;
 

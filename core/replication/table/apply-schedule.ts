@@ -15,7 +15,10 @@ export class ApplySchedule {
     private readonly everyMs: number,
   ) {}
 
-  /** Returns a number that changes once per period, when this worker's slot starts. */
+  /**
+   * Returns a counter that increases once per period, at the time when it is this worker's turn to apply log
+   * entries.
+   */
   at(wall: number, ring: RingRecord | null): number {
     if (ring !== this.ring) this.take(ring);
     return Math.floor(wall / this.everyMs + this.place);
