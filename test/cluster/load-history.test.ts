@@ -30,7 +30,7 @@ function callsOf(...lines: Line[]) {
   return parseLoadCalls(text.join('\n'));
 }
 
-describe('load measurements', () => {
+describe('availability measurements from the request history of a load test', () => {
   it('measures an outage from the first failed call to the first successful call that started later', () => {
     const calls = callsOf(
       ['put', 'a', 0, 5, 201, { etag: '"1-1"' }],

@@ -52,7 +52,7 @@ function foundWith(values: Record<string, string>): Restored['found'] {
   return all.map(([key, value]) => ({ key, value, version: { epoch: 2, seq: 0 } }));
 }
 
-describe('restored state checker', () => {
+describe('the checker that compares restored data with the history of writes', () => {
   it('allows the most recent writes to be missing, and reports the loss', () => {
     expect(check({})).toEqual({ lostMs: 39_990, lostWrites: 2, problems: [] });
   });
@@ -88,7 +88,7 @@ describe('restored state checker', () => {
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2')]);
   });
 
-  it('allows a restored write without a response only if all writes acknowledged before it are restored', () => {
+  it('allows an unacknowledged write in the restored data only if all writes acknowledged before it are restored too', () => {
     const history = [...before, timedOut('c', 'c1', 70_000)];
     const found = foundWith({ b: 'b2', c: 'c1' });
     expect(check({ before: history, found }).problems).toEqual([]);

@@ -94,7 +94,7 @@ describe('a worker with access control', () => {
     }
   });
 
-  it('serves only the endpoints without key data unauthenticated', async () => {
+  it('serves unauthenticated requests only on endpoints that expose no key data', async () => {
     const paths = ['/', '/livez', '/readyz', '/startupz', '/metrics', '/openapi.json', '/openapi-3.0.json'];
     for (const path of paths) expect([path, (await get(path)).status]).toEqual([path, 200]);
     const others = ['/v1/status', '/v1/ring', '/v1/activity', '/v1/explain/a', '/v1/whoami'];

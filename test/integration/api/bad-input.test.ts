@@ -29,7 +29,7 @@ function parseReply(reply: string): { status: number; code: string; head: string
 const rawPut = (fields: string, rest = '', path = '/v1/kv/a') =>
   `PUT ${path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n${fields}\r\n${rest}`;
 
-describe('keys', () => {
+describe('requests with an invalid key', () => {
   it.each([
     ['empty', ''],
     ['too long', 'k'.repeat(1_025)],
@@ -49,7 +49,7 @@ describe('keys', () => {
     }
   });
 
-  it('are rejected without closing the connection if there is no body', async () => {
+  it('are rejected without closing the connection if they have no body', async () => {
     const connection = api.connect();
     connection.send(
       'GET /v1/kv/ HTTP/1.1\r\nHost: x\r\n\r\n' +
@@ -60,7 +60,7 @@ describe('keys', () => {
   });
 });
 
-describe('a key in the query', () => {
+describe('a request that passes its key in the query string', () => {
   it.each([
     ['/v1/kv', 'missing'],
     ['/v1/kv?', 'missing'],
@@ -116,7 +116,7 @@ describe('methods and paths', () => {
   });
 });
 
-describe('query parameters', () => {
+describe('URL query parameters', () => {
   it.each([
     ['GET', '?foo=1&ttl=2', 'unknown-parameter', '"foo", "ttl"'],
     ['PUT', '?consistency=eventual', 'unknown-parameter', '"consistency"'],
@@ -142,7 +142,7 @@ describe('query parameters', () => {
   });
 });
 
-describe('header fields', () => {
+describe('HTTP request header fields', () => {
   it.each<[string, Record<string, string>, number, string]>([
     ['PUT', { 'If-Match': '1-1' }, 400, 'malformed-header'],
     ['PUT', { 'If-Match': '*', 'If-None-Match': '*' }, 400, 'malformed-header'],
@@ -185,7 +185,7 @@ describe('header fields', () => {
   });
 });
 
-describe('bodies', () => {
+describe('HTTP request bodies', () => {
   it('over the limit are rejected before they are read', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 100001\r\n'));

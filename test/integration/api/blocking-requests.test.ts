@@ -56,7 +56,7 @@ describe('a blocking read', () => {
     expect((await reply).status).toBe(200);
   });
 
-  it('fails instead of repeating a stale response when the worker has lost its quorum', async () => {
+  it('fails instead of returning a stale response when the worker has lost its quorum', async () => {
     const replies = [api.fetch('/v1/kv/never?wait=60'), api.fetch('/v1/kv/never?wait=1')];
     while (api.store.watches.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
     api.store.rejection = 'noQuorum';

@@ -25,7 +25,7 @@ const bodies = (received: string) =>
 const statuses = (received: string) =>
   [...received.matchAll(/HTTP\/1\.1 (\d+)/g)].map((match) => Number(match[1]));
 
-describe('a single connection', () => {
+describe('a single HTTP connection', () => {
   it('serves pipelined requests in order', async () => {
     const requests = [
       put('/v1/kv/a', 'one'),
@@ -146,7 +146,7 @@ describe('a single connection', () => {
   });
 });
 
-describe('concurrent connections', () => {
+describe('concurrent HTTP connections', () => {
   it('get 429 for a body while partial uploads fill the body memory limit', async () => {
     const slow = api.connect();
     slow.send(put('/v1/kv/slow', 'x'.repeat(150_000)).slice(0, -10));
@@ -175,14 +175,14 @@ describe('concurrent connections', () => {
   });
 });
 
-describe('at the connection limit', () => {
+describe('the HTTP server at its connection limit', () => {
   const connectionsMax = 20;
   beforeEach(async () => {
     await api.stop();
     api = await new RunningApi({}, { httpLimits: { connectionsMax } }).start();
   });
 
-  it('evicts the longest-idle connection, and serves probes', async () => {
+  it('evicts the longest-idle connection, and still serves health probes', async () => {
     const idle = [];
     while (idle.length < connectionsMax) idle.push((await api.accept()).connection);
     const [first, second] = idle;
@@ -195,7 +195,7 @@ describe('at the connection limit', () => {
     for (const { socket } of idle) socket.destroy();
   });
 
-  it('rejects a data request while all connections are busy, and serves probes', async () => {
+  it('rejects a data request while all connections are busy, and still serves health probes', async () => {
     api.store.held = [];
     const busy = Array.from({ length: connectionsMax }, () => api.connect());
     for (const connection of busy) connection.send(put('/v1/kv/a', 'one'));
@@ -270,7 +270,7 @@ describe('slow clients', () => {
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('get an unknown outcome when the response to an applied write cannot be buffered', async () => {
+  it('are told that the outcome is unknown when the response to their applied write cannot be buffered', async () => {
     await api.stop();
     api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 1 } }).start();
     await api.put('large', 'v'.repeat(20_000));

@@ -63,7 +63,7 @@ beforeEach(() => {
 
 const get = (version: string) => `GET /v1/watch HTTP/${version}\r\nHost: x\r\n\r\n`;
 
-it('enforces the body limit, the methods and the exact path of a route', async () => {
+it('the HTTP server enforces the body limit, the allowed methods and the exact path of a route', async () => {
   const request = (method: string, body: string | null) => api.fetch('/v1/echo', { method, body });
   expect(await (await request('POST', 'hello')).text()).toBe('hello');
   expect((await request('POST', 'more than ten')).status).toBe(413);
@@ -72,7 +72,7 @@ it('enforces the body limit, the methods and the exact path of a route', async (
   expect((await api.fetch('/v1/echo/more')).status).toBe(404);
 });
 
-it('streams a chunked response and then reuses the connection', async () => {
+it('the HTTP server streams a chunked response and then reuses the connection', async () => {
   const connection = api.connect();
   connection.send(get('1.1') + 'GET /v1/kv/none HTTP/1.1\r\nHost: x\r\n\r\n');
   const started = await connection.untilReceived('5\r\nfirst\r\n');
@@ -87,7 +87,7 @@ it('streams a chunked response and then reuses the connection', async () => {
   connection.socket.destroy();
 });
 
-it('delivers the end of a stream to a slow client before the next response', async () => {
+it('the HTTP server delivers the end of a stream to a slow client before the next response', async () => {
   const connection = api.connect();
   connection.send(get('1.1'));
   await connection.untilReceived('first');
@@ -100,7 +100,7 @@ it('delivers the end of a stream to a slow client before the next response', asy
   connection.socket.destroy();
 });
 
-it('ends a streamed response by closing the connection for HTTP/1.0', async () => {
+it('the HTTP server ends a streamed response by closing the connection for HTTP/1.0', async () => {
   const connection = api.connect();
   connection.send(get('1.0'));
   await connection.untilReceived('first');
@@ -109,7 +109,7 @@ it('ends a streamed response by closing the connection for HTTP/1.0', async () =
   expect(whole).toMatch(/Connection: close\r\n\r\nfirst$/);
 });
 
-it('notifies the source when a slow client drains and when it disconnects', async () => {
+it('the HTTP server notifies the producer of a streamed response when a slow client catches up or disconnects', async () => {
   const connection = api.connect();
   connection.send(get('1.1'));
   await connection.untilReceived('first');
@@ -124,7 +124,7 @@ it('notifies the source when a slow client drains and when it disconnects', asyn
   expect([watched.stops, watched.output?.write(part)]).toEqual([1, false]);
 });
 
-it('terminates a stream cleanly when the worker stops', async () => {
+it('the HTTP server terminates a stream cleanly when the worker stops', async () => {
   const stopping = await new RunningApi({}, { routes }).start();
   const connection = stopping.connect();
   connection.send(get('1.1'));

@@ -28,8 +28,8 @@ async function put(key: string, value: string, query = ''): Promise<{ version: s
 
 const get = (key: string, query = '') => api.fetch(`/v1/kv/${key}${query}`);
 
-describe('the remaining TTL', () => {
-  it('is returned only on request', async () => {
+describe('the remaining TTL of a key', () => {
+  it('is returned only if the request asks for it', async () => {
     await put('session', 'ada', '?ttl=60');
     await put('settled', 'bob');
     const session = await get('session', '?includeTtl=true');

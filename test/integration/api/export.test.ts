@@ -59,14 +59,14 @@ describe('an export', () => {
     expect(Date.parse(owner?.expiresAt ?? '')).toBeLessThanOrEqual(Date.now() + 600_002);
   });
 
-  it('omits them on request, and counts them', async () => {
+  it('omits expiring and dependent keys on request, and reports how many it omitted', async () => {
     await seed();
     expect(await exportText('omitExpiring=true')).toMatch(
       /^\{"key":"was-expiring".*\n\{"end":true,"rows":1,"omitted":2\}\n$/,
     );
   });
 
-  it('returns the same rows one page at a time', async () => {
+  it('returns the same rows when it is fetched page by page', async () => {
     await seed();
     const rows: ExportRow[] = [];
     for (let after: string | undefined = ''; after !== undefined;) {
@@ -80,7 +80,7 @@ describe('an export', () => {
     expect(summary(rows)).toEqual(summary(await exportRows()));
   });
 
-  it('keeps expiry times and owners through the client', async () => {
+  it('keeps expiry times and owner keys when it is made with the client library', async () => {
     await seed();
     const before = await exportRows();
     const file: string[] = [];
@@ -95,7 +95,7 @@ describe('an export', () => {
     expect(after[2]?.ttl).toBeGreaterThan(300);
   });
 
-  it('keeps the delay of a job, but not its claim', async () => {
+  it('keeps the delivery delay of a queued job, but not a consumer’s claim on the job', async () => {
     const claim = () => api.fetch('/v1/claim?prefix={q}/', { method: 'POST' });
     const notBefore = new Date(Date.now() + 600_000).toISOString();
     const rows = [
@@ -119,7 +119,7 @@ describe('an export', () => {
     expect(claimed).not.toHaveProperty('notBefore');
   });
 
-  it('bounds the chunks of the client by bytes', async () => {
+  it('is delivered by the client library in chunks of bounded byte size', async () => {
     const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.alloc(600_000, 'x') };
     for (const key of ['a', 'b', 'c']) store.rows.set(key, row);
     const lengths: number[] = [];
@@ -160,7 +160,7 @@ describe.each([
     expect(row).not.toHaveProperty(field);
   });
 
-  it('shows it as permanent when expiry-matches-version is disabled', async () => {
+  it('wrongly shows the key as permanent when the safety rule expiry-matches-version is disabled', async () => {
     disableRule('expiry-matches-version');
     store.afterListing = () => client().put('a', 'new', { ttl: 600 });
     const [row] = await read();

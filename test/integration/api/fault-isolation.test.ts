@@ -131,7 +131,7 @@ describe.each(['new', 'known'])(
   },
 );
 
-it('any exception in a watch of the store terminates the process', async () => {
+it('any exception in an internal watch terminates the process', async () => {
   const watch = {
     start: () => undefined,
     resume: () => undefined,
@@ -145,7 +145,7 @@ it('any exception in a watch of the store terminates the process', async () => {
   await expectTermination();
 });
 
-it('closes a watch whose permissions cannot be rechecked after a policy change', async () => {
+it('a watch is closed if rechecking its permissions after a policy change throws', async () => {
   const headers = { Authorization: `Bearer ${await tokenIssuer.token('shop/cart')}` };
   const watching = api.fetch('/v1/watch?key=a', { headers });
   await until(() => api.store.watches.length > 0);
@@ -157,7 +157,7 @@ it('closes a watch whose permissions cannot be rechecked after a policy change',
   expect([exitCodes, await exceptionCount(), api.store.watches[0]?.isStopped]).toEqual([[], 1, true]);
 });
 
-it('does not count a client that disconnects during an import', async () => {
+it('a client that disconnects during an import is not counted as an unexpected exception', async () => {
   const token = await tokenIssuer.token('shop/cart');
   const pushed = jest.spyOn(NdjsonLines.prototype, 'push');
   const connection = api.connect();
@@ -169,7 +169,7 @@ it('does not count a client that disconnects during an import', async () => {
   expect([await exceptionCount(), api.logLines]).toEqual([0, []]);
 });
 
-it('counts every exception, but does not log each one', async () => {
+it('every unexpected exception is counted, but not every one is logged', async () => {
   const token = await tokenIssuer.token('shop/cart');
   jest.spyOn(performance, 'now').mockReturnValue(0);
   inject([JwtVerifier.prototype, 'precheck'], new TypeError('injected'));

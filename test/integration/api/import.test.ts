@@ -85,13 +85,13 @@ describe.each([
     },
   );
 
-  it('keeps the last row of a key whose earlier row waits for its owner', async () => {
+  it('keeps the last row of a key whose earlier row is deferred until its owner key is imported', async () => {
     const first = { key: '{t}a', value: 'first', owner: '{t}z' };
     await load([first, ...filler(1_000), { key: '{t}a', value: 'last' }, { key: '{t}z', value: '' }]);
     expect((await client().get('{t}a'))?.value).toBe('last');
   });
 
-  it('stores the other rows and fails if a permanent owner is missing', async () => {
+  it('stores the other rows and then fails if the non-expiring owner key of a row is missing', async () => {
     const rows = [...filler(2), { key: '{t}a', value: '', owner: '{t}z' }];
     await expect(load(rows)).rejects.toThrow(
       /ine 3: the owner of "\{t\}a".*1 dependent rows were not stored.*2/,
@@ -109,7 +109,7 @@ describe.each([
   });
 });
 
-describe('an invalid file', () => {
+describe('an invalid import file of up to 8 MiB', () => {
   const row = '{"key":"a","value":"x"}\n';
   it.each([
     ['Latin-1 text', '{"key":"\xe4","value":"x"}', 'invalid UTF-8'],
@@ -143,13 +143,13 @@ describe('an invalid file', () => {
     expect(storedKeys()).toEqual([]);
   });
 
-  it('stores nothing however many rows it has, up to 8 MiB', async () => {
+  it('stores no rows, however many it contains', async () => {
     const problem = await parseProblem('PUT', '/v1/import', await upload(fileOf(filler(5_000))));
     expect([problem.applied, storedKeys()]).toEqual(['nothing', []]);
   });
 });
 
-describe('dependent keys', () => {
+describe('dependent keys in an import', () => {
   const dependents = (length: number, value: string) => [
     ...Array.from({ length }, (_, at) => ({ key: `{t}a${at}`, value, owner: '{t}z' })),
     { key: '{t}z', value: '' },
@@ -165,7 +165,7 @@ describe('dependent keys', () => {
     expect(await imported).toEqual({ rows: 100 });
   });
 
-  it('that exceed the buffer before their owner are stored by a second import', async () => {
+  it('that overflow the buffer while they wait for their owner key are stored by a second import', async () => {
     const large = await new RunningApi().start();
     const body = fileOf(dependents(42, 'x'.repeat(1_000_000)));
     const send = async () => (await large.fetch('/v1/import?partial=true', { method: 'PUT', body })).text();
@@ -205,12 +205,12 @@ describe('importKeys', () => {
     for (const key of ['a', 'b']) expect((await client().get(key))?.value).toBe('newer');
   });
 
-  it('rejects a row outside its collection', async () => {
+  it('rejects a row whose key is outside the collection being imported into', async () => {
     const imported = importKeys(client().collection('users/'), [fileOf(filler(1))], { partial: true });
     await expect(imported).rejects.toMatchObject({ code: 'invalid-export', applied: 'nothing' });
   });
 
-  it('states what was stored when its source fails', async () => {
+  it('reports which rows were stored when its input stream fails', async () => {
     function* source() {
       yield fileOf(filler(1_001));
       throw new Error('disk error');
@@ -280,7 +280,7 @@ it.each([1, 2 ** 23])(
   },
 );
 
-it('replaces keys that differ only in their kind of expiry', async () => {
+it('an import replaces keys that differ from the file only in their kind of expiry', async () => {
   const kinds = [{}, { ttl: 600 }, { owner: '{t}a' }, { owner: '{t}b' }];
   await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));
   for (const before of kinds)
@@ -292,7 +292,7 @@ it('replaces keys that differ only in their kind of expiry', async () => {
     }
 });
 
-it('reports a dependent key that has lost its owner as different', async () => {
+it('verification reports a dependent key as different from the file if it has lost its owner key', async () => {
   const rows = [
     { key: '{t}o', value: '' },
     ...['{t}a', '{t}b'].map((key) => ({ key, value: '', owner: '{t}o' })),

@@ -75,7 +75,7 @@ describe('GET and HEAD', () => {
     await validateResponse('HEAD', kvPath, head);
   });
 
-  it('return the same headers', async () => {
+  it('return the same headers for the same key', async () => {
     await put('value', { 'Content-Type': 'text/plain' });
     const [got, head] = [await request('GET'), await request('HEAD')];
     expect(await validateResponse('HEAD', kvPath, head)).toHaveLength(0);
@@ -137,7 +137,7 @@ describe('DELETE', () => {
 });
 
 describe('write preconditions', () => {
-  it('allow a write, or reject it with the current version', async () => {
+  it('allow the write if they are met, and otherwise reject it with the current version', async () => {
     const tag = tagOf(await put('one', { 'If-None-Match': '*' }));
     const rejected: [string, Record<string, string>][] = [
       ['PUT', { 'If-None-Match': '*' }],
@@ -161,7 +161,7 @@ describe('write preconditions', () => {
   });
 });
 
-describe('a key in the query', () => {
+describe('a key passed in the query string', () => {
   const keys = [
     '.',
     '..',
@@ -191,7 +191,7 @@ describe('a key in the query', () => {
     expect(removed.status).toBe(204);
   });
 
-  it('addresses the same key as the path form', async () => {
+  it('addresses the same key as one passed in the URL path', async () => {
     await api.put('some%2Fkey/%2B', '');
     const got = await api.fetch('/v1/kv?consistency=linearizable&key=some/key/%2B');
     expect([got.status, await got.text()]).toEqual([200, '']);

@@ -22,7 +22,7 @@ async function storedRows(): Promise<object[]> {
   return ((await (await api.fetch('/v1/export?limit=10')).json()) as { keys: object[] }).keys;
 }
 
-describe('a request with a former name', () => {
+describe('a request with deprecated parameter names', () => {
   const job = { key: expect.stringMatching(/^\{t\}q\//) as unknown, value: 'x' };
   it.each<[string, string, string, object]>([
     ['PUT', '/v1/kv/{t}a?with={t}owner', 'x', { key: '{t}a', owner: '{t}owner' }],
@@ -38,7 +38,7 @@ describe('a request with a former name', () => {
     expect(await storedRows()).toContainEqual(expect.objectContaining(row));
   });
 
-  it('reads with atLeast and expires', async () => {
+  it('is still served when it reads with `atLeast` and `expires`', async () => {
     await api.fetch('/v1/kv/a?ttl=60', { method: 'PUT', body: '' });
     expect((await api.fetch('/v1/kv/a?expires=true')).headers.has('Kvorum-Expires-In')).toBe(true);
     await api.fetch('/v1/kv/a?atLeast=3-1');

@@ -47,7 +47,7 @@ async function keys(query: string) {
 
 const put = (key: string, value = 'x') => ({ op: 'put', key, value });
 
-describe('a batch', () => {
+describe('a batch request', () => {
   it('returns the same result for each operation as a separate request would', async () => {
     await api.put('there', 'old');
     const { status, statuses, all } = await results([
@@ -174,13 +174,13 @@ describe('a batch', () => {
   });
 });
 
-describe('a listing', () => {
+describe('a key listing', () => {
   beforeEach(async () => {
     const names = ['users/1', 'users/2', 'users/3', 'logs/a/1', 'logs/a/2', 'logs/b/1', 'logs/c', 'é'];
     await results(names.map((name) => put(name, `of ${name}`)));
   });
 
-  it('paginates by the last key', async () => {
+  it('paginates by continuing after the last returned key', async () => {
     const first = await keys('prefix=users/&limit=2&values=true');
     expect(first).toMatchObject({ keys: [{ value: 'of users/1' }, {}], nextAfter: 'users/2' });
     const second = await keys(`prefix=users/&limit=2&after=${first.nextAfter ?? ''}`);
@@ -200,7 +200,7 @@ describe('a listing', () => {
     expect((await keys(`${level}&reverse=true&after=logs/b/`)).keys).toEqual([{ prefix: 'logs/a/' }]);
   });
 
-  it('continues after a level that sorts before the start of the range', async () => {
+  it('continues to the next page after a common prefix that sorts before the start of the range', async () => {
     const range = 'start=logs/b&end=users/2&delimiter=/&limit=1';
     expect(await keys(range)).toEqual({ keys: [{ prefix: 'logs/' }], nextAfter: 'logs/' });
     expect((await keys(`${range}&after=logs/`)).keys).toEqual([{ prefix: 'users/' }]);
@@ -325,7 +325,7 @@ describe('export and import', () => {
     expect(deletion.detail).toContain('cannot be combined with onConflict');
   });
 
-  it('attach dependent keys to their owner, and count those without one', async () => {
+  it('attach dependent keys to their owner key, and count those whose owner is missing', async () => {
     const rows = [
       { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
       { key: '{w7}:alive', value: '1', ttl: 60 },
@@ -395,7 +395,7 @@ describe('the retry of a batch that writes a key several times', () => {
     }
   });
 
-  it('does not apply a put whose owner was missing in the first attempt', async () => {
+  it('does not apply a put whose owner key was missing in the first attempt', async () => {
     const operations = [{ ...put('{t}a', 'first'), owner: '{t}owner' }, put('{t}a', 'last')];
     const headers = { 'Idempotency-Key': 'no-owner' };
     expect((await results(operations, headers)).statuses).toEqual([412, 201]);
@@ -404,7 +404,7 @@ describe('the retry of a batch that writes a key several times', () => {
     expect((await results([{ op: 'get', key: '{t}a' }])).all[0]?.value).toBe('last');
   });
 
-  it('keeps their order after a failure', async () => {
+  it('keeps the order of the writes after a failure', async () => {
     const operations = ['first', 'last'].map((value) => ({ op: 'put', key: 'a', value }));
     jest
       .spyOn(api.store, 'write')

@@ -46,7 +46,7 @@ async function keyOf(response: Response): Promise<string> {
   return (JSON.parse(body) as { key: string }).key;
 }
 
-describe('a queue', () => {
+describe('a job queue', () => {
   it('delivers the oldest job, and completes it with a conditional delete', async () => {
     const first = await keyOf(await enqueue('resize 7', { 'Content-Type': 'text/plain' }));
     const second = await keyOf(await post('/v1/kv/{jobs}/?enqueue=true', {}, 'resize 8'));
@@ -66,7 +66,7 @@ describe('a queue', () => {
     expect((await finish(job.version ?? '')).status).toBe(204);
   });
 
-  it('appends once per idempotency key', async () => {
+  it('enqueues a job only once per idempotency key', async () => {
     const name = { 'Idempotency-Key': 'once' };
     const first = await keyOf(await enqueue('x', name));
     const again = await enqueue('x', name);
@@ -101,7 +101,7 @@ describe('a queue', () => {
     expect(await parseProblem('POST', '/v1/claim', forged)).toMatchObject({ code: 'idempotency-key-reused' });
   });
 
-  it('lets a claim be renewed and released', async () => {
+  it('lets a consumer renew and release its claim on a job', async () => {
     await enqueue('x');
     const { key = '', version = '' } = await claim();
     const tag = { 'If-Match': `"${version}"` };
@@ -200,7 +200,7 @@ describe('a queue', () => {
   });
 });
 
-describe('retries', () => {
+describe('job retries', () => {
   async function bodyOf(path: string, response: Response): Promise<Record<string, string>> {
     return JSON.parse(Buffer.from(await validateResponse('POST', path, response)).toString()) as Record<
       string,
@@ -215,7 +215,7 @@ describe('retries', () => {
     bodyOf(kvPath, await post(`/v1/kv/${key}?release=${mode}`, { 'If-Match': `"${version}"`, ...headers }));
   const twice = 'prefix={jobs}/&maxAttempts=2&retryAfter=0';
 
-  it('dead-letters a job after its last attempt, and redrives it, once per idempotency key', async () => {
+  it('dead-letter a job after its last attempt, and redrive it only once per idempotency key', async () => {
     const key = await keyOf(await enqueue('poison', { 'Content-Type': 'text/plain' }));
     await release(await claim(twice), 'cancel');
     expect(await release(await claim(twice), 'backoff')).not.toHaveProperty('deadLettered');
@@ -240,7 +240,7 @@ describe('retries', () => {
     expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
   });
 
-  it('requires a current primary only for requests that release 0.2.0 would misinterpret', async () => {
+  it('require an upgraded primary only for requests that release 0.2.0 would misinterpret', async () => {
     const job = { op: 'enqueue', key: '{jobs}/', value: 'x' };
     const transact = (...writes: object[]) => post('/v1/txn', {}, JSON.stringify({ do: writes }));
     await enqueue('x');
@@ -255,7 +255,7 @@ describe('retries', () => {
   });
 });
 
-describe('a blocking claim', () => {
+describe('a blocking request to claim a job', () => {
   const waiting = 'prefix={jobs}/&wait=60';
   const appended = (isClaimed = false) => {
     const version = { epoch: 3, seq: 1 };

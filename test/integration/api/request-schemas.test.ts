@@ -146,6 +146,6 @@ describe('the schema of a parameter', () => {
   });
 });
 
-it('uses no keyword in OpenAPI 3.0 that only 3.1 has', () => {
+it('the OpenAPI 3.0 specification uses no schema keyword that exists only in OpenAPI 3.1', () => {
   expect(JSON.stringify(openApi30Document)).not.toMatch(/"(then|propertyNames)":|"exclusiveMinimum":\d/);
 });

@@ -35,7 +35,7 @@ const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
 const put = async (key: string, token: string) => api.put(encodeURIComponent(key), 'x', bearer(token));
 const detailOf = async (response: Response) => ((await response.json()) as { detail: string }).detail;
 
-it('lets a pod use the keys of its own namespace, starting with its first request', async () => {
+it('a ServiceAccount token lets a pod use the keys of its own namespace, starting with its first request', async () => {
   const token = await tokenIssuer.token('shop/cart');
   expect((await put('shop/1', token)).status).toBe(201);
   const foreign = await put('shopping/1', token);
@@ -52,7 +52,7 @@ it('lets a pod use the keys of its own namespace, starting with its first reques
   });
 });
 
-it('explains why a token is rejected', async () => {
+it('a worker explains why it rejects a ServiceAccount token', async () => {
   const expired = await tokenIssuer.token('shop/cart', { exp: Math.floor(wall / 1_000) - 60 });
   const stolen = await (await FakeTokenIssuer.create()).token('shop/cart');
   for (const [token, reason] of [
@@ -67,7 +67,7 @@ it('explains why a token is rejected', async () => {
   expect(api.store.writes).toEqual([]);
 });
 
-it('accepts a token once it becomes valid, even if it was rejected as too early', async () => {
+it('a worker accepts a token once it becomes valid, even if it was rejected as too early', async () => {
   const token = await tokenIssuer.token('shop/cart', { nbf: Math.floor(wall / 1_000) + 15 });
   const early = await put('shop/1', token);
   expect([early.status, await detailOf(early)]).toEqual([401, expect.stringContaining('nbf')]);
@@ -75,14 +75,14 @@ it('accepts a token once it becomes valid, even if it was rejected as too early'
   expect((await put('shop/1', token)).status).toBe(201);
 });
 
-it('receives the whole body of a request whose token must be verified first', async () => {
+it('a worker receives the whole body of a request whose token must be verified first', async () => {
   const large = 'x'.repeat(300_000);
   const response = await api.put('shop%2Flarge', large, bearer(await tokenIssuer.token('shop/cart')));
   expect(response.status).toBe(201);
   expect(api.store.writes.map(({ value }) => value.length)).toEqual([large.length]);
 });
 
-it('authorizes every operation of a batch after verifying a new token', async () => {
+it('a worker authorizes every operation of a batch after verifying a new token', async () => {
   const operations = ['shop/1', 'blog/1'].map((key) => ({ op: 'put', key, value: 'x' }));
   const requested = await api.fetch('/v1/batch', {
     method: 'POST',
@@ -103,7 +103,7 @@ async function watching(token: string): Promise<Response> {
   return requested;
 }
 
-it('closes a watch on revocation, but not when unrelated rules change', async () => {
+it('a worker closes a watch when its permission is revoked, but not when unrelated access rules change', async () => {
   const response = await watching(await tokenIssuer.token('shop/cart'));
   gate.adopt({ ...rules, grants: [...rules.grants, { ...teams, name: 'more' }] });
   expect(api.store.watches[0]?.isStopped).toBe(false);
@@ -112,7 +112,7 @@ it('closes a watch on revocation, but not when unrelated rules change', async ()
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it("closes a watch when its token's signing key is removed, and when the token expires", async () => {
+it('a worker closes a watch when its token expires or the signing key of the token is removed', async () => {
   const first = await watching(await tokenIssuer.token('shop/cart'));
   gate.adopt({ ...rules, issuers: [(await FakeTokenIssuer.create('k2')).known] });
   await first.text();
@@ -124,7 +124,7 @@ it("closes a watch when its token's signing key is removed, and when the token e
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('closes existing unauthenticated watches when enforcement is enabled', async () => {
+it('a worker closes existing unauthenticated watches when enforcement is enabled', async () => {
   gate.adopt({ mode: 'disabled', grants: [], issuers: [] });
   const response = await watching('nobody');
   gate.adopt({ ...rules, mode: 'permissive' });
@@ -134,7 +134,7 @@ it('closes existing unauthenticated watches when enforcement is enabled', async 
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('limits the number of new tokens verified per second', async () => {
+it('a worker limits the number of new tokens verified per second', async () => {
   const accounts = Array.from({ length: 230 }, (_, index) => `shop/a${index}`);
   const created = await Promise.all(accounts.map((account) => tokenIssuer.token(account)));
   // All checks run synchronously, so they fall into the same one-second window.
@@ -150,7 +150,7 @@ it('limits the number of new tokens verified per second', async () => {
   expect(requested.filter((code) => code === 'overloaded')).toHaveLength(30);
 });
 
-it('does not let forged tokens from one address exhaust the verification budget of others', async () => {
+it('a worker does not let forged tokens from one address exhaust the verification budget of others', async () => {
   const forger = await FakeTokenIssuer.create();
   const codeOf = (token: string, address: string) => {
     try {
@@ -166,7 +166,7 @@ it('does not let forged tokens from one address exhaust the verification budget 
   expect([codeOf(fresh, '10.0.0.7'), codeOf(fresh, '10.0.0.8')]).toEqual(['overloaded', 'unauthenticated']);
 });
 
-it('applies rate limits to status endpoints and imports', async () => {
+it('a worker applies rate limits to status endpoints and imports', async () => {
   const statuses = async (request: () => Promise<Response>) => {
     const requested: number[] = [];
     for (let times = 0; times < 10; times += 1) requested.push((await request()).status);
@@ -188,7 +188,7 @@ it('applies rate limits to status endpoints and imports', async () => {
   ]);
 });
 
-it('rate-limits each identity separately', async () => {
+it('a worker rate-limits each identity separately', async () => {
   const limits = { requestsPerSecond: 2, bytesPerSecond: Infinity };
   gate.adopt({ ...rules, grants: [{ ...teams, limits }] });
   const [cart, web] = [await tokenIssuer.token('shop/cart'), await tokenIssuer.token('shop/web')];

@@ -27,7 +27,7 @@ async function read(declaredPath: string, path = declaredPath): Promise<unknown>
 }
 
 describe('status endpoints', () => {
-  it('return the ring', async () => {
+  it('return the ring configuration', async () => {
     expect(await read('/v1/ring')).toEqual(api.ring);
   });
 
@@ -65,7 +65,7 @@ describe('status endpoints', () => {
     });
   });
 
-  it('report a single replica as degraded', async () => {
+  it('report a cluster with a single replica as degraded', async () => {
     const { ring } = api;
     if (ring === null) throw new Error('no ring');
     ring.replicationFactor = 1;
@@ -82,7 +82,7 @@ describe('status endpoints', () => {
     });
   });
 
-  it('explain the placement of a key', async () => {
+  it('explain which partition and replicas store a key', async () => {
     expect(await read('/v1/explain/{key}', '/v1/explain/some%2Fkey//%C3%A9')).toMatchObject({
       key: 'some/key//é',
       partition: 0,
@@ -150,7 +150,7 @@ describe('status endpoints', () => {
     expect(api.logLines.join()).toContain('a secret');
   });
 
-  it('report that the worker is starting before the initial ring', async () => {
+  it('report that the worker is starting until it has a ring configuration', async () => {
     api.ring = null;
     expect(await read('/v1/status')).toMatchObject({ phase: 'starting', ringVersion: 0 });
     for (const [declared, path] of [
@@ -161,7 +161,7 @@ describe('status endpoints', () => {
   });
 });
 
-describe('probes', () => {
+describe('health probes', () => {
   it('return ok, or the reason for not being ready', async () => {
     for (const path of ['/livez', '/readyz', '/startupz']) expect(await read(path)).toEqual({ status: 'ok' });
     api.notReady = 'no ring yet';

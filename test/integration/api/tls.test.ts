@@ -64,7 +64,7 @@ async function secured(api: RunningApi, options: ConnectionOptions = {}): Promis
 const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
 const plainStatus = async (api: RunningApi) => (await api.fetch('/v1/kv/a')).status;
 
-describe('clients', () => {
+describe('clients of a worker with TLS', () => {
   it.each([
     ['none', 200, false],
     ['optional', 200, true],
@@ -118,7 +118,7 @@ describe('clients', () => {
     socket.destroy();
   });
 
-  it('lose plaintext watches when TLS becomes required, and keep TLS watches', async () => {
+  it('have their plaintext watches closed when TLS becomes required, while their TLS watches stay open', async () => {
     const { api, tls } = await started('optional');
     const waitForHandshakes = async (count: number) => {
       while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
@@ -180,7 +180,7 @@ describe('a TLS handshake', () => {
   });
 });
 
-describe('cluster processes', () => {
+describe('requests between cluster processes', () => {
   const requestOptions = (api: RunningApi) => ({
     url: api.url('/v1/status'),
     timeoutMs: 5_000,
@@ -197,14 +197,14 @@ describe('cluster processes', () => {
     },
   );
 
-  it('do not fall back to plaintext', async () => {
+  it('do not fall back from TLS to plaintext', async () => {
     const api = await new RunningApi().start();
     apis.push(api);
     await expect(fetchFromProcess(keys, requestOptions(api))).rejects.toThrow();
   });
 });
 
-describe('the loopback bypass', () => {
+describe('a request from the loopback interface, with the loopback bypass enabled', () => {
   it('requires neither TLS nor authentication, unless the request was proxied', async () => {
     const { api } = await started('required', { loopbackBypass: new LoopbackBypass(true) });
     expect(await plainStatus(api)).toBe(404);
@@ -215,7 +215,7 @@ describe('the loopback bypass', () => {
     }
   });
 
-  it('does not apply to cross-origin requests, even from allowed origins', async () => {
+  it('gets no bypass if it is cross-origin, even from an allowed origin', async () => {
     const audit = { level: 'none', append: () => undefined } as const;
     const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });

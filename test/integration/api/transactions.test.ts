@@ -119,7 +119,7 @@ describe('a transaction', () => {
     expect(await done(body)).toMatchObject({ incrementResults: [1] });
   });
 
-  it('is unavailable until the data format supports it', async () => {
+  it('is unavailable until the cluster has enabled a data format that supports transactions', async () => {
     api.store.formatVersion = 1;
     const problem = await parseProblem('POST', '/v1/txn', await transact({ do: [put('a')] }));
     expect(problem).toMatchObject({ status: 501, code: 'upgrade-not-finalized' });

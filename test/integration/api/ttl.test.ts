@@ -57,7 +57,7 @@ async function ttlOf(key: string): Promise<number | null> {
   return left === null ? null : Number(left);
 }
 
-describe('a renewal', () => {
+describe('a TTL renewal', () => {
   it('fails for a permanent or dependent key, and changes nothing', async () => {
     await put('{t}owner');
     await put('{t}dependent', 'with={t}owner');
@@ -70,7 +70,7 @@ describe('a renewal', () => {
     expect(api.store.rows).toEqual(before);
   });
 
-  it('fails for a job whose holder has replaced it', async () => {
+  it('fails for a claimed job that has since been overwritten', async () => {
     await send('POST', keyTarget('{q}/', 'enqueue'), 'job');
     const { key = '' } = await send('POST', '/v1/claim?prefix={q}/&ttl=600', null);
     expect((await renew(key, 5)).claimExpiresIn).toBeGreaterThan(500);
@@ -91,14 +91,14 @@ describe('a renewal', () => {
     expect((await renew('a', 2_000)).expiresIn).toBe(2_000);
   });
 
-  it('returns the version of a large key to a retry', async () => {
+  it('returns the version of a key with a large value when it is retried', async () => {
     const { version } = await put('a', 'ttl=600', {}, 'x'.repeat(100_000));
     const first = await renew('a', 700, { 'Idempotency-Key': 'large' });
     expect(first).toMatchObject({ status: 200, version });
     expect(await renew('a', 700, { 'Idempotency-Key': 'large' })).toEqual(first);
   });
 
-  it('does not copy the value into the log, nor does a put with a TTL', async () => {
+  it('does not copy the stored value into the replication log, and neither does a put with a TTL', async () => {
     await put('a', 'ttl=600', {}, 'x'.repeat(50_000));
     const logged = api.store.logBytes;
     await renew('a', 700);
@@ -128,7 +128,7 @@ describe('a retried put with a TTL', () => {
     expect((await retryAfterOverwrite('disabled'))[1].status).toBe(409);
   });
 
-  it('does not report a lost lock as acquired, or as never applied', async () => {
+  it('does not report a lock that has since been lost as acquired, nor the put as never applied', async () => {
     const [, retry] = await retryAfterOverwrite('lost', { 'If-None-Match': '*' });
     expect(retry).toMatchObject({ status: 409, code: 'ttl-expired', applied: 'unknown' });
     const lock = () =>
@@ -175,7 +175,7 @@ const writers: Record<
 };
 
 describe.each(Object.entries(writers))('%s', (_name, write) => {
-  it('sets, keeps and removes a TTL', async () => {
+  it('sets, keeps and removes the TTL of a key', async () => {
     for (const ttl of [65.33405467916734, 'keep'] as const) {
       expect(await write('a', { ttl })).toBeLessThan(300);
       expect(await ttlOf('a')).toBeGreaterThan(30);
@@ -184,7 +184,7 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     expect(await ttlOf('a')).toBeNull();
   });
 
-  it('fails without the key to keep, or without the owner', async () => {
+  it('fails if the key whose TTL should be kept, or the owner key, does not exist', async () => {
     expect([await write('{t}a', { ttl: 'keep' }), await write('{t}a', { owner: '{t}b' })]).toEqual([
       412, 412,
     ]);
@@ -217,7 +217,7 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     expect([await write('{t}a', options), api.store.writes]).toEqual([400, []]);
   });
 
-  it('continues the trace and counts as a write on the status page', async () => {
+  it('propagates the traceparent header and counts as a write on the status page', async () => {
     const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
     const acknowledged = jest.spyOn(api.latency, 'acknowledged');
     await write('a', { ttl: 60 }, { traceparent });
@@ -227,7 +227,7 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
 });
 
 describe('a transaction', () => {
-  it('returns only the numbers of its increments', async () => {
+  it('lists only the results of its increment operations in `incrementResults`', async () => {
     await put('{t}a', 'ttl=60');
     await put('{t}n', '', {}, '5\r\n');
     const writes = [
@@ -237,7 +237,7 @@ describe('a transaction', () => {
     expect((await txn({ do: writes })).incrementResults).toEqual([6]);
   });
 
-  it('returns its numbers to a retry even if its reads were too large to store', async () => {
+  it('returns its increment results to a retry even if its read results were too large to store', async () => {
     await put('{t}large', '', {}, 'x'.repeat(100_000));
     const run = () =>
       txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
@@ -245,7 +245,7 @@ describe('a transaction', () => {
     expect(await run()).toEqual({ status: 200, version, incrementResults: [7], rows: [], truncated: true });
   });
 
-  it('cannot attach a key to an owner that it deletes', async () => {
+  it('cannot attach a dependent key to an owner key that the same transaction deletes', async () => {
     await put('{t}owner');
     const writes = [
       { op: 'put', key: '{t}a', value: '', owner: '{t}owner' },

@@ -155,7 +155,7 @@ describe('a watch stream', () => {
     await events.close();
   });
 
-  it('reports a gap and closes', async () => {
+  it('reports a gap in the change history to the client and closes', async () => {
     const [events, { sink }] = await open('key=a');
     await events.next();
     sink.gone();
@@ -227,7 +227,7 @@ describe('a long poll', () => {
     expect(await json(await concurrent)).toMatchObject({ changes: [], cursor: expect.any(String) });
   });
 
-  it('fails instead of reporting no changes when the primaries have not confirmed', async () => {
+  it('fails instead of reporting no changes when the primaries have not confirmed that there are none', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     api.store.rejection = 'noQuorum';
     const { status } = await api.fetch(`/v1/watch?prefix=a&wait=1&since=${cursor}`);

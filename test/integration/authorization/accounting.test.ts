@@ -36,7 +36,7 @@ async function expectAdmitted(request: HttpRequest, token: string, admitted: num
   expect(statuses.filter((status) => status < 300)).toHaveLength(admitted);
 }
 
-describe('the request limit', () => {
+describe('the request rate limit', () => {
   it.each<HttpRequest>([
     put,
     { method: 'GET', target: '/v1/kv?key={t}a/text&wait=60' },
@@ -55,7 +55,7 @@ describe('the request limit', () => {
   });
 });
 
-describe('the byte limit', () => {
+describe('the byte rate limit', () => {
   it('bounds uploads whose headers were all admitted before any body arrived', async () => {
     const token = secured.limitedToken({ bytesPerSecond: 1_000 });
     const head = serialize(
@@ -119,7 +119,7 @@ describe('the audit log', () => {
   });
 });
 
-it('does not store buffered rows of an import after its token is revoked', async () => {
+it('an import does not store its buffered rows after its token is revoked', async () => {
   const charges = jest.spyOn(secured.gate, 'charge');
   const request = importOf(1, 1);
   const text = serialize({ ...request, body: `${request.body}\n\n` }, secured.limitedToken({}));
@@ -132,7 +132,7 @@ it('does not store buffered rows of an import after its token is revoked', async
   expect(secured.store.writes).toEqual([]);
 });
 
-it('omits the row that an older primary returns when the owner of a dependent key is missing', () => {
+it('a write whose owner key is missing does not reveal the row that a primary of an older release returns', () => {
   const row = { key: Buffer.from('a'), version: { epoch: 3, seq: 1 }, contentType: '' };
   const rows = [{ ...row, value: Buffer.from('canary') }];
   const outcome = {

@@ -86,11 +86,11 @@ describe.each([
 ] as const)('in %s mode', (_mode, controller, readOnly, mutations) => {
   const entries = [...readOnly, ...mutations];
 
-  it('the matrix has an entry for every route', () => {
+  it('the authorization test matrix has an entry for every controller route', () => {
     expect(routesWithoutEntry(controller.server.listeners('request')[0], entries)).toEqual([]);
   });
 
-  it('status endpoints are public, and methods without an entry are rejected', async () => {
+  it('the controller’s status endpoints are public, and methods that are not in the test matrix are rejected', async () => {
     const before = backupsStarted;
     for (const { target } of [...views, ...backupViews])
       for (const method of methods) {
@@ -125,7 +125,7 @@ describe.each(['the configured target', 'a directory'])('a backup to %s', (desti
     }
   });
 
-  it('is started and logged with that permission, even if a worker is down', async () => {
+  it('is started and logged if the caller may read all keys, even if a worker is down', async () => {
     expect(await attempt([unreachable, secured.api.url('')], admin)).toEqual({ status: 202, started: 1 });
     expect(logLines.at(-1)).toContain('"subject":"admin via the token');
   });

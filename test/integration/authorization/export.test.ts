@@ -18,13 +18,13 @@ async function exportAs(name: string): Promise<string> {
   return (await secured.send({ method: 'GET', target: '/v1/export?prefix={t}a/d' }, token)).text;
 }
 
-it('exports a dependent key with the expiry time of an owner outside the range', async () => {
+it('an export includes a dependent key with the expiry time of its owner key, even if the owner is outside the range', async () => {
   expect(await exportAs('read+owner')).toMatch(
     /"owner":"\{t\}b\/canary-b","expiresAt":".*\n\{"end":true,"rows":1\}/,
   );
 });
 
-it('omits and counts a dependent key whose owner the client may not read', async () => {
+it('an export omits and counts a dependent key whose owner key the client may not read', async () => {
   const text = await exportAs('read');
   expect(text).toContain('{"end":true,"rows":0,"omitted":1}');
   expect(findLeaks(text, ['read'])).toEqual([]);

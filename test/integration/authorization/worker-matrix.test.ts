@@ -78,7 +78,7 @@ async function acceptedParameters(method: string, path: string): Promise<string[
   return names.filter((name) => name !== 'key' || !path.includes('{key}'));
 }
 
-describe('the matrix has an entry', () => {
+describe('the authorization test matrix has an entry', () => {
   it.each(operations)('for every option of $method $path', async (operation) => {
     const { method, path, parameters, requestBody, own } = operation;
     const options = [
@@ -97,7 +97,7 @@ describe('the matrix has an entry', () => {
     );
   });
 
-  it('for every method that is not rejected', async () => {
+  it('for every HTTP method that a worker accepts', async () => {
     const routeOf = (entry: Entry) => pathOf(entry).replace(/^(\/v1\/\w+\/).+/, '$1k');
     const known = new Set(entries.map((entry) => `${entry.method} ${routeOf(entry)}`));
     for (const target of new Set(entries.map(routeOf)))
@@ -181,7 +181,7 @@ describe('every set of permissions', () => {
     if (isApplied) await checkDisconnect(entry);
   });
 
-  it('is checked against canaries that appear in permitted responses', async () => {
+  it('is checked with a leak detector that finds the canary values in an administrator’s export', async () => {
     secured.reset();
     const { text } = await secured.send({ method: 'GET', target: '/v1/export' }, admin);
     expect(findLeaks(text, [])).toEqual(['918273645', 'canary-b', 'canary-c']);

@@ -31,11 +31,11 @@ describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
   });
   afterAll(() => harness.close());
 
-  test('exposes the endpoints that it declares', () => {
+  test('the benchmarked system exposes the endpoints that it declares', () => {
     expect(running.endpoints.map(({ name }) => name)).toEqual(system.endpoints);
   });
 
-  test('returns a value written through one endpoint on every endpoint', async () => {
+  test('the benchmarked system returns a value written through one endpoint on every endpoint', async () => {
     for (const endpoint of running.endpoints) {
       const writer = await endpoint.connect(0);
       const large = Buffer.alloc(50_000, endpoint.name);
@@ -53,7 +53,7 @@ describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
     }
   });
 
-  test('detects during verification a value that another client has overwritten', async () => {
+  test('benchmark verification detects a value that another client has overwritten', async () => {
     for (const endpoint of running.endpoints) {
       const connection = await endpoint.connect(0);
       const keyspace = new Keyspace(20, 64);
@@ -66,12 +66,12 @@ describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
     }
   });
 
-  test('measures all of its processes', () => {
+  test('the benchmark measures all processes of the system', () => {
     expect(running.processes.pids().length).toBeGreaterThanOrEqual(3);
     expect(running.processes.residentMegabytes()).toBeGreaterThan(1);
   });
 
-  test('does not count a rejected write as successful', async () => {
+  test('the benchmark does not count a rejected write as successful', async () => {
     // Redis accepts any key, so its replicas are killed to leave the write unacknowledged.
     if (system === redis) {
       for (const replica of running.processes.pids().slice(1, 3)) process.kill(replica, 'SIGKILL');
@@ -85,7 +85,7 @@ describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
   });
 });
 
-it('fills every throughput row, verifies the written data and counts syncs on a majority', async () => {
+it('the throughput benchmark fills every result row, verifies the written data and counts fsyncs on a majority of servers', async () => {
   const harness = await createHarness();
   const durations = { duration: 0, warmUp: 0, settle: 0, idle: 0.2 };
   const options = { ...durations, against: installed, tls: false, clients: [1], rounds: 1, keys: 64 };

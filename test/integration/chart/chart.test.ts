@@ -123,7 +123,7 @@ const kindsWith: Record<string, string[]> = {
   'restricted-values.yaml': [...always, 'PodDisruptionBudget', 'PrometheusRule', 'ServiceMonitor'].sort(),
 };
 
-describe('the values schema', () => {
+describe('the schema of the Helm values', () => {
   it('accepts the defaults', () => {
     expect(schemaFaults(readYaml('charts/kvorum/values.yaml'))).toBe('');
   });
@@ -290,7 +290,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(objects.map((object) => fits(object))).toEqual([true, true, true, true]);
   });
 
-  it('grants access to its own namespace by default', () => {
+  it('grants access to the namespace of the Helm release by default', () => {
     const own = (...options: string[]) =>
       template(...options).find(({ kind }) => kind === 'KvorumAccess')?.spec?.subjects;
     expect(own()).toEqual([{ serviceAccount: { namespace: 'shop', name: '*' } }]);
@@ -303,7 +303,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
   });
 
-  it('requests no wildcards or unrelated Secrets, and writes only its own CRDs cluster-wide', () => {
+  it('requests no RBAC wildcards or unrelated Secrets, and no cluster-wide write access except to its own CRDs', () => {
     const roles = objects.filter(
       ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('-operator'),
     );

@@ -73,7 +73,7 @@ describe('the standalone alerting rules', () => {
   });
 });
 
-describe('the kubectl example', () => {
+describe('the kubectl example for monitoring', () => {
   const files = readdirSync(example).filter((name) => name.endsWith('.yaml'));
 
   it('lists exactly its own files in the kustomization', () => {
@@ -147,7 +147,7 @@ describeWith('helm')('the chart with all options enabled', () => {
     });
   });
 
-  it("renders a ServiceMonitor that scrapes each process once and uses the controller's names for them", () => {
+  it('renders a ServiceMonitor that scrapes each process once and labels it with the name that the controller uses', () => {
     const spec = only('ServiceMonitor')?.spec as {
       selector: object;
       endpoints: { port: string; path: string; relabelings: Relabeling[] }[];

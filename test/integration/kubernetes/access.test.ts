@@ -67,11 +67,11 @@ function policyStatus(cluster: ModelCluster, name: string) {
   };
 }
 
-it('enforces authentication by default on a new cluster', async () => {
+it('the operator enforces authentication by default on a new cluster', async () => {
   expect(enforced(await created(null)).mode).toBe('enforce');
 });
 
-it('ignores KvorumAccess objects when authentication is disabled', async () => {
+it('the operator ignores KvorumAccess objects when authentication is disabled', async () => {
   const cluster = await created('open');
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
@@ -79,7 +79,7 @@ it('ignores KvorumAccess objects when authentication is disabled', async () => {
   expect(policyStatus(cluster, 'carts')).toMatchObject({ ready: 'True', reason: 'AuthDisabled' });
 });
 
-it('sends grants and only the public signing keys to all workers, and reports it in the status', async () => {
+it('the operator sends access grants and only public signing keys to all workers, and reports this in the status', async () => {
   const cluster = await created();
   expect(enforced(cluster)).toMatchObject({ mode: 'enforce', grants: [] });
   allow(cluster, 'carts');
@@ -97,7 +97,7 @@ it('sends grants and only the public signing keys to all workers, and reports it
   expect(policyStatus(cluster, 'elsewhere')).toEqual({});
 });
 
-it('revokes a deleted grant on all workers and keeps the others', async () => {
+it('the operator revokes a deleted grant on all workers and keeps the others', async () => {
   const cluster = await created();
   for (const name of ['carts', 'orders']) allow(cluster, name);
   await cluster.time.run(spreadMs);
@@ -110,7 +110,7 @@ it('revokes a deleted grant on all workers and keeps the others', async () => {
   expect(policyStatus(cluster, 'orders')).toMatchObject({ enforcedBy: '4/4', ready: 'True' });
 });
 
-it('rejects an invalid object, reports it in its status, and enforces the others', async () => {
+it('the operator rejects an invalid KvorumAccess, reports the error in its status, and enforces the valid ones', async () => {
   const cluster = await created();
   allow(cluster, 'carts');
   allow(cluster, 'broken', { rules: [{ keys: ['a*b'], verbs: ['read'] }] });
@@ -124,7 +124,7 @@ it('rejects an invalid object, reports it in its status, and enforces the others
   expect(policyStatus(cluster, 'broken').message).toContain('spec.rules[0].keys[0]: "a*b" has a *');
 });
 
-it('names an ambiguous object in the policy, for workers to report, until it is removed', async () => {
+it('the operator lists an ambiguous KvorumAccess in the access policy, so that workers report it, until it is removed', async () => {
   const cluster = await created();
   allow(cluster, 'teams', { rules: [{ keys: ['{namespace}-*'], verbs: ['read'] }] });
   allow(cluster, 'revoked', { subjects: [] });
@@ -141,7 +141,7 @@ it('names an ambiguous object in the policy, for workers to report, until it is 
   expect(enforced(cluster).rejected).toBeUndefined();
 });
 
-it('changes the authentication mode and the audit level without restarting workers', async () => {
+it('the operator changes the authentication mode and the audit level without restarting workers', async () => {
   const cluster = await created('observe');
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
   const before = pods();
@@ -160,7 +160,7 @@ it('changes the authentication mode and the audit level without restarting worke
   expect(pods()).toEqual(before);
 });
 
-it('keeps the policy version across an operator failover', async () => {
+it('the access policy keeps its version across an operator failover', async () => {
   const cluster = await created();
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
@@ -174,7 +174,7 @@ it('keeps the policy version across an operator failover', async () => {
   expect(names(cluster)).toEqual(['carts', 'orders']);
 });
 
-it('supersedes the policy that workers kept from an earlier cluster on the same volumes', async () => {
+it('the operator replaces the access policy that workers kept from an earlier cluster on the same volumes', async () => {
   const cluster = await created();
   const old = { version: 500, hash: 'of before', body: new Uint8Array(0) };
   for (const { metadata } of cluster.pods()) cluster.heldPolicies.set(metadata.name, old);
@@ -186,7 +186,7 @@ it('supersedes the policy that workers kept from an earlier cluster on the same 
   expect(enforced(cluster).version).toBeGreaterThan(500);
 });
 
-it('keeps the policy while the API server is down', async () => {
+it('the access policy stays in effect while the Kubernetes API server is down', async () => {
   const cluster = await created();
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
@@ -197,7 +197,7 @@ it('keeps the policy while the API server is down', async () => {
   expect(enforced(cluster)).toEqual(before);
 });
 
-it('reports unreadable signing keys and keeps the previous ones', async () => {
+it('the operator reports unreadable signing keys and keeps the previous ones', async () => {
   const cluster = await created();
   const { issuers } = enforced(cluster);
   cluster.api.documents.delete('/openid/v1/jwks');
@@ -214,7 +214,7 @@ it('reports unreadable signing keys and keeps the previous ones', async () => {
   });
 });
 
-it('an operator that becomes active again does not publish the signing keys of its earlier term', async () => {
+it('an operator that becomes the leader again does not publish signing keys cached in its earlier leadership term', async () => {
   const cluster = await created();
   const [first] = cluster.operators;
   if (first === undefined) throw new Error('no operator is running');

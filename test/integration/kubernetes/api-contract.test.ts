@@ -163,7 +163,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(isNotFound(await send('GET', mapPath('meant')), 'meant')).toBe(true);
   });
 
-  it('accepts the objects of a cluster, and rejects a changed volume claim template', async () => {
+  it('accepts the generated objects of a Kvorum cluster, and rejects a changed volume claim template', async () => {
     const cluster = buildCluster({}, target.namespace);
     const input = {
       replicas: 0,
@@ -235,7 +235,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(reported[0] === 'ERROR 410' || status === 410).toBe(true);
   });
 
-  it('persists the ring with compare-and-swap', async () => {
+  it('persists the ring configuration with compare-and-swap', async () => {
     const owner = await send('POST', maps(), configMap('owner', {}));
     const uid = owner.type === 'done' ? ((owner.body as ApiObject).metadata?.uid ?? '') : '';
     const store = new ConfigMapRingStore({

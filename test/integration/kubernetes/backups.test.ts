@@ -257,7 +257,7 @@ describe('KvorumBackupSchedule', () => {
     expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
   });
 
-  it('applies no retention from the objects that it cached in an earlier term', async () => {
+  it('does not apply retention from objects that the operator cached in an earlier leadership term', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     create('KvorumBackup', 'first', {});
     let canList = true;

@@ -74,7 +74,7 @@ describe('a new cluster', () => {
     expect(secretText(cluster, 'kv-tls', 'ca.crt')).toBe(trustedIssuers(cluster));
   });
 
-  it('still requires TLS after the operator restarts and the ring is lost', async () => {
+  it('still requires TLS after the operator restarts and the persisted ring configuration is lost', async () => {
     const cluster = await created();
     cluster.operators[0]?.kill();
     cluster.api.erase(object(cluster, 'api/v1/configmaps', 'kv-ring'));

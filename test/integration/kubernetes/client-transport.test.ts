@@ -52,7 +52,7 @@ const concurrent = () => [
 
 const get = (timeoutMs = 60_000) => transport.request({ method: 'GET', path: '/api', timeoutMs });
 
-describe('a request', () => {
+describe('a request to the Kubernetes API', () => {
   it('reuses connections', async () => {
     reply = (_request, response) => response.end('{}');
     for (let count = 0; count < 5; count += 1) expect((await get()).type).toBe('done');
@@ -117,7 +117,7 @@ function watch(): WatchResult {
 
 const line = (name: string) => `${JSON.stringify({ type: 'ADDED', object: { metadata: { name } } })}\n`;
 
-describe('a watch', () => {
+describe('a watch on the Kubernetes API', () => {
   it('delivers the complete events of a truncated stream', async () => {
     reply = (_request, response) => {
       const bytes = Buffer.from(line('ä€😀') + line('b') + line('c').slice(0, -9));

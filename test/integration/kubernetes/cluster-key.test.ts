@@ -30,14 +30,14 @@ const textOf = (object: object) => Buffer.from((object as Secret).data?.keys ?? 
 
 const securedPods = (cluster: ModelCluster) => cluster.pods().filter(({ spec }) => requiresClusterKey(spec));
 
-it('a new cluster requires the cluster key on all workers', async () => {
+it('a new cluster requires the shared cluster key on all workers', async () => {
   const cluster = await created();
   expect(textOf(secret(cluster))).toMatch(/^[0-9a-f]{64}\n$/);
   expect(securedPods(cluster)).toHaveLength(4);
   expect(cluster.condition('Secured')).toBe('True');
 });
 
-it('a deleted Secret is recreated with the same key', async () => {
+it('the operator recreates a deleted cluster key Secret with the same key', async () => {
   const cluster = await created();
   const before = textOf(secret(cluster));
   cluster.api.erase(secret(cluster));
@@ -45,7 +45,7 @@ it('a deleted Secret is recreated with the same key', async () => {
   expect(textOf(secret(cluster))).toBe(before);
 });
 
-it('an invalid key is reported and does not affect the running cluster', async () => {
+it('an invalid cluster key is reported and does not affect the running cluster', async () => {
   const cluster = await created();
   cluster.api.update(
     secret(cluster),

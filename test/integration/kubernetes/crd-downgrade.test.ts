@@ -147,7 +147,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     await until(cluster, () => primary() !== failed);
   });
 
-  it('an operator without a record of the spec changes nothing', async () => {
+  it('an operator that has no saved copy of the spec changes nothing', async () => {
     const cluster = await running('does not manage');
     const settings = observeSettings(cluster);
     killOperators(cluster);
@@ -172,8 +172,8 @@ describe('while the KvorumCluster CRD is outdated', () => {
   });
 });
 
-describe('a field that the user removes', () => {
-  it('stops backups, but only an explicit value weakens security', async () => {
+describe('removing fields from the KvorumCluster spec', () => {
+  it('stops backups, but leaves authentication and TLS enabled', async () => {
     const cluster = await running('manages');
     const settings = observeSettings(cluster);
     cluster.patchSpec({ clients: null, backup: null });
@@ -207,7 +207,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
     expect(cluster.api.all(definitionCollection)).toHaveLength(4);
   });
 
-  it('is left alone if its revision is higher', async () => {
+  it('is not overwritten if the installed schema revision is higher', async () => {
     const newer = structuredClone(definitions[resource]);
     schemaOf(newer).title = 'schema revision 999';
     newer.metadata = { ...newer.metadata, annotations: { [revisionAnnotation]: '999' } };
@@ -215,7 +215,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
   });
 });
 
-it('does not apply a CRD that has changed since it was compared', async () => {
+it('the operator does not overwrite a CRD that has changed since the operator last read it', async () => {
   const cluster = newModel();
   install(cluster, pruningCrd);
   const { resourceVersion } = installed(cluster, 'kvorumclusters').metadata;
@@ -226,7 +226,7 @@ it('does not apply a CRD that has changed since it was compared', async () => {
   expect(await result).toMatch(/^409/);
 });
 
-describe('while another CRD prunes spec fields', () => {
+describe('while an outdated CRD of another resource prunes spec fields', () => {
   it('workers keep their access policy, and caches are refreshed afterwards', async () => {
     const cluster = await running('does not manage');
     grantAccess(cluster, 'cart', { limits: { requestsPerSecond: 5 } });

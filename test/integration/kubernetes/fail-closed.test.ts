@@ -69,7 +69,7 @@ describe('without a cluster key', () => {
     });
   });
 
-  it('a new cluster starts once the permission is granted', async () => {
+  it('a new cluster waits, and starts once the operator is granted the missing permission', async () => {
     const cluster = newModel();
     const forbidden = ({ path }: ApiRequest) => path.includes('/secrets') && cluster.now < 20_000;
     await running({}, { forbidden }, cluster);
@@ -190,7 +190,7 @@ describe('a running cluster', () => {
     expect(requiresClusterKey(spec?.template?.spec)).toBe(true);
   });
 
-  it('assumes the strictest modes if the spec has none and the record is corrupt', async () => {
+  it('assumes the strictest authentication and TLS modes if the spec sets none and its saved copy is corrupt', async () => {
     const cluster = await running(open);
     killOperators(cluster);
     cluster.patchSpec({ clients: null });

@@ -98,7 +98,7 @@ it.each(['ring.json', 'notes.json'])('survives any %s in the ring ConfigMap', as
   await expectWorking(cluster);
 });
 
-it('survives any annotation of its StatefulSet and pods', async () => {
+it('the operator survives arbitrary annotation values on its StatefulSet and pods', async () => {
   const cluster = await running();
   const objects = [stored(cluster, 'apis/apps/v1/statefulsets', 'kv-worker'), ...cluster.pods()];
   const texts = Object.values(hostileValues({ depth }));

@@ -114,7 +114,7 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 }
 
 describe('KvorumRestore', () => {
-  it('is not repeated by an operator that cached it in an earlier term', async () => {
+  it('is not repeated by an operator that cached it in an earlier leadership term', async () => {
     create('one', { onConflict: 'overwrite' });
     const first = new Operator();
     await time.run(1_000);

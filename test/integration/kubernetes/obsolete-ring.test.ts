@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import type { ConfigMap } from '../../../operator/kubernetes/api/api-objects.js';
 import { killOperators, newModel, stored, until } from './secured-model.js';
 
-it('reports the upgrade path, and replaces neither the ring nor any pod', async () => {
+it('an operator that finds a ring in an obsolete format reports how to upgrade, and replaces neither the ring nor any pod', async () => {
   const cluster = newModel();
   cluster.createCluster({});
   cluster.startOperator();

@@ -143,7 +143,7 @@ describe('operator', () => {
     await reached(cluster, () => cluster.condition('Ready') === 'True');
   });
 
-  it('changes nothing while paused, but still fails over', async () => {
+  it('changes no workloads while the cluster is paused, but still performs failover', async () => {
     const { cluster } = await created();
     cluster.patchSpec({ paused: true, image: 'kvorum:2', workers: 6 });
     await cluster.time.run(10_000);
@@ -199,7 +199,7 @@ describe('operator', () => {
     expect(claims(cluster).every((size) => size === '20Gi')).toBe(true);
   });
 
-  it('keeps removed workers in the ring until they exit, without reporting them as failed', async () => {
+  it('keeps removed workers as cluster members until they exit, without reporting them as failed', async () => {
     const { cluster, checker } = await created({ workers: 6 });
     const alone: string[] = [];
     cluster.api.listen(() => {
@@ -369,7 +369,7 @@ describe('operator', () => {
   });
 });
 
-describe('the safety checker', () => {
+describe('the test checker for unsafe operator actions', () => {
   it('detects the termination of pods that are still needed', async () => {
     const { cluster, checker } = await created();
     for (const pod of cluster.pods().slice(0, 2)) cluster.api.terminate(pod, null);

@@ -25,7 +25,7 @@ function editStatefulSet(cluster: ModelCluster, edit: (copy: StatefulSet) => voi
   cluster.api.update(stored(cluster, statefulSets, 'kv-worker'), (copy) => edit(copy));
 }
 
-it('keeps an immutable claim template without the Velero label, and labels new PVCs itself', async () => {
+it('after an upgrade from 0.2.0, the operator leaves the immutable claim template unchanged and adds the Velero label to new PVCs itself', async () => {
   const cluster = await withoutOperator();
   editStatefulSet(cluster, ({ spec }) => {
     for (const claim of spec?.volumeClaimTemplates ?? [])
@@ -40,7 +40,7 @@ it('keeps an immutable claim template without the Velero label, and labels new P
   await until(cluster, () => claim().metadata.labels?.['velero.io/exclude-from-backup'] === 'true');
 });
 
-it('secures a cluster that was unauthenticated by default, and keeps it secured after a rollback', async () => {
+it('after an upgrade from 0.2.0, the operator secures a cluster that was unauthenticated by default, and it stays secured after a rollback', async () => {
   const cluster = await withoutOperator({ clients: { auth: 'open', tls: 'none' } });
   const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');
   for (const object of [ring(), ...cluster.pods()])
@@ -57,7 +57,7 @@ it('secures a cluster that was unauthenticated by default, and keeps it secured 
   );
 });
 
-it('replaces workers that accept plaintext peers, and reports them until then', async () => {
+it('after an upgrade from 0.2.0, the operator reports workers that accept plaintext peers until it has replaced them', async () => {
   const cluster = await withoutOperator({ plainStreams: true });
   const variable = { name: 'KVORUM_PLAIN_STREAMS', value: 'true' };
   for (const pod of cluster.pods())

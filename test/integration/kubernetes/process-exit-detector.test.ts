@@ -55,7 +55,7 @@ afterEach(() => {
 });
 
 describe('watchProcessExit', () => {
-  it('reports an exit, but not a broken connection', async () => {
+  it('reports that the remote process exited, but does not report a merely broken connection', async () => {
     const server = await listening();
     let reported = 0;
     const first = connected(server);

@@ -56,7 +56,7 @@ describe('a field that the user removes under an older CRD stays removed', () =>
   });
 });
 
-describe('write access to ConfigMaps does not weaken a cluster', () => {
+describe('write access to ConfigMaps cannot weaken the security of a cluster', () => {
   const forged = { clients: { auth: 'disabled', tls: 'none' }, backup };
 
   it.each([{ retained: forged }, { spec: forged, revision: 999 }])('by the record %j', async (fields) => {
@@ -70,7 +70,7 @@ describe('write access to ConfigMaps does not weaken a cluster', () => {
     expect(cluster.api.find(statefulSets, 'kv-backups')).toBeUndefined();
   });
 
-  it('by a ring that exists before the cluster', async () => {
+  it('by creating the ring ConfigMap before the cluster exists', async () => {
     const cluster = newModel();
     create(cluster, configMaps, { metadata: { name: 'kv-ring' } });
     cluster.after(10_000, () => cluster.api.erase(stored(cluster, configMaps, 'kv-ring')));
@@ -79,7 +79,7 @@ describe('write access to ConfigMaps does not weaken a cluster', () => {
   });
 });
 
-it('an operator that may not read the record reports it and performs failover', async () => {
+it('an operator that may not read the saved copy of the spec reports this and still performs failover', async () => {
   const cluster = await running({ clients: { auth: 'enforce', tls: 'required' } });
   killOperators(cluster);
   cluster.patchSpec({ clients: null });
@@ -98,7 +98,7 @@ it('an operator that may not read the record reports it and performs failover', 
   await until(cluster, () => cluster.workers.has('kv-worker-3'));
 });
 
-it('accepts a long log retention in seconds, as the CRD does', () => {
+it('the operator accepts a long log archive retention given in seconds, as the CRD does', () => {
   expect(buildCluster({ backup: { ...backup, logArchive: { retention: '315360000s' } } })).toMatchObject({
     problems: [],
     spec: { backup: { log: { keepMs: 315_360_000_000 } } },

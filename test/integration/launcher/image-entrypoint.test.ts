@@ -22,12 +22,12 @@ function printed(args: string[], environment: Record<string, string> = {}): stri
   return spawnSync('sh', [script, ...args], { env, encoding: 'utf8' }).stdout.trim();
 }
 
-it('the image starts a cluster that listens on all interfaces', () => {
+it('the container image starts a cluster that listens on all interfaces', () => {
   expect(printed(['start', '--workers', '3'])).toBe('kvorum start --workers 3 [0.0.0.0 /data]');
   expect(printed(['kvorum', 'start'], { KVORUM_DATA_DIR: '/disk' })).toBe('kvorum start [0.0.0.0 /disk]');
 });
 
-it('the image runs kvorum subcommands, and other executables unchanged', () => {
+it('the container image runs kvorum subcommands, and runs any other executable as given', () => {
   expect(printed(['rm', 'greeting'])).toBe('kvorum rm greeting [ ]');
   expect(printed(['--help'])).toBe('kvorum --help [ ]');
   expect(printed(['node', 'dist/node/main.js'])).toBe('node dist/node/main.js [ ]');

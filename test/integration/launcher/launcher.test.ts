@@ -44,7 +44,7 @@ async function get(launcher: LauncherProcess, worker: number, key: string): Prom
 }
 
 describe('the launcher', () => {
-  it('starts a cluster, stops it in order, keeps its data, and rejects conflicting launches', async () => {
+  it('starts a cluster, stops its processes in order, keeps its data, and rejects conflicting launches', async () => {
     const first = await start();
     const status = await first.untilFullyReplicated();
     expect(status.workers.map(({ id }) => id)).toEqual(['worker-1', 'worker-2', 'worker-3']);

@@ -13,7 +13,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 const event = (text: string): StoredEvent => ({ at: 7, severity: 'info', reason: 'R', text });
 
-it('persists the latest events for the next controller', async () => {
+it('the event file persists the latest cluster events for the next controller', async () => {
   const file = path.join(directory, 'events');
   const events = new EventFile(file);
   expect(events.read()).toEqual([]);
@@ -25,7 +25,7 @@ it('persists the latest events for the next controller', async () => {
   expect(new EventFile(file).read().map(({ text }) => text)).toEqual(['first', 'second']);
 });
 
-it('treats a corrupt file as empty', () => {
+it('a corrupt event file is treated as empty', () => {
   const file = path.join(directory, 'events');
   writeFileSync(file, '[{"at":');
   expect(new EventFile(file).read()).toEqual([]);

@@ -63,7 +63,7 @@ function revisionOf(result: RingUpdateOutcome): string {
 }
 
 describe('LocalRingStore', () => {
-  it('creates, replaces and loads the ring, and swaps only from the expected revision', async () => {
+  it('creates, replaces and loads the ring configuration, and replaces it only if the expected revision matches', async () => {
     const store = new LocalRingStore(file, 500);
     expect(await load(store)).toEqual({ status: 'absent' });
     expect(await swap(store, '1-x', recordOf(1))).toEqual({ status: 'conflict' });

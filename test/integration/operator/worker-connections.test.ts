@@ -64,7 +64,7 @@ describe('controller connections', () => {
 
   const probed: WorkerReport = { type: 'probed', nonce: 4, storeId: 's', bootCount: 1 };
 
-  it('carry requests and reports, including relayed ones', async () => {
+  it('carry controller requests and worker reports, including those relayed by another worker', async () => {
     const worker = await startWorker('m');
     const { links, reports, connected, disconnected } = startController('k1');
     links.connect(members(worker));
@@ -121,7 +121,7 @@ describe('controller connections', () => {
     return seen;
   }
 
-  it('allow more time for the Hello than for connecting, because the worker may be slow', async () => {
+  it('allow more time for the Hello handshake message than for connecting, because the worker may be slow', async () => {
     const slow = await slowWorker('s', 1_000);
     const { links, connected } = startController('k1');
     links.connect(members(slow));

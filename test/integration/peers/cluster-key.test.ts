@@ -96,12 +96,12 @@ describe('a peer connection with a cluster key', () => {
     expect(await meet(withKeys(two, one), withKeys(two))).toBe(true);
   });
 
-  it('is rejected with another key', async () => {
+  it('is rejected if the peer has a different key', async () => {
     expect(await meet(withKeys(one), withKeys(two))).toBe(false);
   });
 });
 
-it('a probe succeeds with any key that both sides share', async () => {
+it('a connection probe succeeds with any cluster key that both sides share', async () => {
   const worker = await startWorker('b', withKeys(two));
   const asker = await startWorker('a', withKeys(one, two));
   const probe = (known: ClusterKeys) =>
@@ -138,7 +138,7 @@ describe('a worker reveals nothing', () => {
   });
 });
 
-it('a key file is reloaded: valid changes take effect and invalid ones are reported', () => {
+it('the cluster key file is reloaded: valid changes take effect and invalid ones are reported', () => {
   jest.useFakeTimers();
   const file = path.join(directory, 'changing.key');
   const reported: string[] = [];

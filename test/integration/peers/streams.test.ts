@@ -107,7 +107,7 @@ describe('peer connections', () => {
     expect(a.inbox.disconnected).toEqual([]);
   });
 
-  it("deliver the peer's record of this worker's last boot", async () => {
+  it('tell a worker which of its boots the peer saw last', async () => {
     const remembered = { storeId: 'store-b', bootCount: 7, runId: 'run-7' };
     const [a, b] = [await startWorker('a', { seen: remembered }), await startWorker('b')];
     join(a, b);
@@ -189,7 +189,7 @@ describe('peer connections', () => {
   });
 });
 
-describe('handshakes', () => {
+describe('peer handshakes', () => {
   async function refusedAs(worker: StartedWorker, hello: Hello, reason: string): Promise<void> {
     const socket = dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
     let responded = 0;
@@ -208,7 +208,7 @@ describe('handshakes', () => {
     expect(worker.inbox.connected).toEqual([]);
   });
 
-  it('let a newer boot replace an older one, but not the reverse', async () => {
+  it('let a connection from a newer boot of a worker replace one from an older boot, but not the reverse', async () => {
     const worker = await startWorker('m');
     const greet = (changes: Partial<Hello>) =>
       dial(worker.port, preamble('stream'), framed(encode(helloCodec, helloOf(changes))));
@@ -224,7 +224,7 @@ describe('handshakes', () => {
     expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(2);
   });
 
-  it('discard the pending messages of a connection when its worker returns with another local store', async () => {
+  it('discard the pending messages of a connection when its worker reconnects with a different local store', async () => {
     const worker = await startWorker('m');
     const received: { store: string; claimed: string }[] = [];
     worker.inbox.peerMessages = (_peer, messages) => {

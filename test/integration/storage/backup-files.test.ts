@@ -123,7 +123,7 @@ describe('backup files', () => {
     }
   });
 
-  it('preserve idempotency records, content types and the log time', async () => {
+  it('preserve idempotency records, content types and the timestamp of the log', async () => {
     const source = createHarness();
     // Simulates an upgraded cluster: each data format stores idempotency records differently.
     source.write(0, { key: 'a', idempotencyKey: 'one', contentType: 'text/html', logTime: 1_000 });
@@ -185,7 +185,7 @@ describe('backup files', () => {
   });
 });
 
-it('counts idempotency records toward the size limit of a tail file', () => {
+it('a backup counts idempotency records toward the size limit of a file of trailing log entries', () => {
   const tail = new TailFile(10_000);
   for (let seq = 1; seq <= 50; seq += 1)
     tail.add(0, [entry(5, seq, { value: '', idempotencyKey: 'x'.repeat(200) })]);
@@ -193,7 +193,7 @@ it('counts idempotency records toward the size limit of a tail file', () => {
   tail.discard();
 });
 
-it('does not block a WAL checkpoint of the table while uploading to the target', async () => {
+it('a backup does not block a WAL checkpoint of the table while it uploads files', async () => {
   const checkpoints: unknown[] = [];
   const target = {
     put() {
@@ -237,7 +237,7 @@ describe('backup failure handling', () => {
     expect(source.reports.at(-1)).toMatchObject({ type: 'finished', items: [{ partition: 0 }] });
   });
 
-  it('reports a partition for rereading when its log was compacted past the archived position', async () => {
+  it('reports that a partition must be read again when its log was compacted past the archived position', async () => {
     const source = createHarness();
     source.write(0, {});
     source.apply(0);
@@ -311,7 +311,7 @@ describe('backup failure handling', () => {
     expect(await listBackups(source.target)).toEqual([]);
   });
 
-  it('detects on read that entries are missing between the rows and the consistent cut', async () => {
+  it('detects, when a backup is read, that log entries are missing between its rows and its consistent cut', async () => {
     const source = createHarness();
     source.write(1, {});
     for (let count = 0; count < 3; count += 1) source.write(0, { key: 'same' });

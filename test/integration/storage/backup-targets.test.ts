@@ -60,7 +60,7 @@ const targets: Record<string, () => Promise<BackupTarget>> = {
 
 describe.each(Object.entries(targets))('%s', (_name, open) => targetCases(open, () => directory));
 
-describe('directory target', () => {
+describe('a directory as the backup target', () => {
   it('restricts permissions to the owner and leaves no partial file', async () => {
     const target = await openTarget({ folder: path.join(directory, 'new') });
     await target.put('a/b', Buffer.from('x'));
@@ -82,7 +82,7 @@ describe('directory target', () => {
   });
 });
 
-describe('PVC target', () => {
+describe('a PVC as the backup target', () => {
   it('serves only clients that have the cluster key', async () => {
     const target = await returned();
     await target.put('a', Buffer.from('content'));
@@ -136,7 +136,7 @@ describe('PVC target', () => {
   });
 });
 
-describe('S3 target', () => {
+describe('S3 as the backup target', () => {
   const open = targets.S3 as () => Promise<BackupTarget>;
 
   it('retries while the server is busy', async () => {

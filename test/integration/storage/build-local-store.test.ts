@@ -110,7 +110,7 @@ describe('local store built from a backup', () => {
     await store.close();
   });
 
-  it('is kept alongside a later restore until a ring selects one of them', async () => {
+  it('is kept alongside one from a later restore until the ring configuration selects one of them', async () => {
     await (await open(directory)).close();
     const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
     const first = await buildLocalStore(begin(), readOne, () => undefined);

@@ -55,7 +55,7 @@ describe('CommitStrategy', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('switches with hysteresis', () => {
+  it('switches between the main thread and the log thread with hysteresis', () => {
     const commits = new Commits();
     commits.take(64, () => 1.2);
     expect(commits.commitsHere).toBe(false);
@@ -68,7 +68,7 @@ describe('CommitStrategy', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('moves to the log thread immediately after a stall, for 100 times its duration', () => {
+  it('moves commits to the log thread immediately after a disk stall, and keeps them there for 100 times its duration', () => {
     const commits = new Commits();
     commits.take(40, () => 0.2);
     commits.take(1, () => 700);

@@ -173,7 +173,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
   return false;
 }
 
-it('scrubs a small table more slowly, so that a pass takes ten minutes', () => {
+it('the background scrub reads a small table more slowly, so that a pass takes ten minutes', () => {
   const directory = createTempDirectory('memory');
   const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
   const scrub = new TableScrub(table.database);
@@ -187,7 +187,7 @@ it('scrubs a small table more slowly, so that a pass takes ten minutes', () => {
   removeTempDirectory(directory);
 });
 
-it('reports corruption of the last page of rows, which the scrub reads to estimate the row count', () => {
+it('the background scrub reports corruption of the last page of rows, which it reads to estimate the row count', () => {
   const directory = createTempDirectory('memory');
   const file = path.join(directory, 'table.db');
   const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });

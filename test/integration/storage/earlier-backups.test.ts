@@ -45,7 +45,7 @@ describe.each(fixturesOf('backup'))('%s', (archive) => {
     return found;
   }
 
-  it('restores the latest state and the state at the full backup', async () => {
+  it('a backup from an earlier release restores both the latest state and the state at the time of the full backup', async () => {
     expect(await restored({ store: '', backup: '' })).toEqual(recorded.end);
     const manifests = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
       name.endsWith('manifest.json'),

@@ -40,7 +40,7 @@ function seenWith(source: BackupHarness, identity: string): BackupTarget {
   return new EncryptedTarget(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
 }
 
-it('decrypts with a private key given as text, as a file or as a mounted Secret', async () => {
+it('an encrypted backup can be decrypted with a private key given as text, as a file or as a mounted Secret', async () => {
   const source = await encryptedBackup();
   const file = path.join(source.directory, 'key.txt');
   writeFileSync(file, `# public key: ${testKeyPair.recipient}\n${testKeyPair.identity}\n`);
@@ -58,7 +58,7 @@ it('decrypts with a private key given as text, as a file or as a mounted Secret'
   }
 });
 
-it('exposes no keys or values in any file, and lists the backup without the private key', async () => {
+it('an encrypted backup exposes no keys or values in any file, and can be listed without the private key', async () => {
   const source = await encryptedBackup();
   const directory = path.join(source.target.description, source.backupDirectory);
   const names = readdirSync(directory).sort();
@@ -75,7 +75,7 @@ it('exposes no keys or values in any file, and lists the backup without the priv
   });
 });
 
-it('rejects a missing or wrong private key before the restore starts', async () => {
+it('restoring an encrypted backup fails up front if the private key is missing or wrong', async () => {
   const source = await encryptedBackup();
   const { found } = await findBackups(source.target);
   const [backup] = found;
@@ -90,7 +90,7 @@ it('rejects a missing or wrong private key before the restore starts', async () 
   expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is not a valid age public key');
 });
 
-it('verifies file integrity without the private key, and the contents with it', async () => {
+it('the file integrity of an encrypted backup can be verified without the private key, and its contents with it', async () => {
   const source = await encryptedBackup();
   const [backup] = (await findBackups(source.target)).found;
   if (backup === undefined) throw new Error('there is no backup');

@@ -89,7 +89,7 @@ describe('idempotency records in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
   });
 
-  it('are found by scope, regardless of the fingerprint', () => {
+  it('are found by their scope, even if the request fingerprint differs', () => {
     const table = open();
     const idOf = (key: string, value: string) =>
       recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
@@ -123,7 +123,7 @@ describe('idempotency records in blocks', () => {
     expect([seqOf(table, one), seqOf(table, other)]).toEqual([null, 2]);
   });
 
-  it('keep a key whose hash occurs more than once in an evicted block', () => {
+  it('remain findable when their key hash also occurs more than once in an evicted block', () => {
     const [one, other] = ['plumless', 'buckeroo'];
     const table = open();
     write(table, [keyed(1, one), keyed(2, other)]);

@@ -23,7 +23,7 @@ for (const folder of process.argv.slice(2)) {
 }
 console.log(JSON.stringify(outcomes));`;
 
-it('skips unrelated directories with a warning, and fails on those that may hide backups', async () => {
+it('listing a backup directory skips unreadable unrelated directories with a warning, and fails on those that may hide backups', async () => {
   const timeline = 'shop_kv/controller-0483ef65-494028877-d8d95ba6';
   const unrelated = ['lost+found', '.snapshot', 'other/private', 'shop_kv/lost+found'];
   const related = [

@@ -28,7 +28,7 @@ describe('data directory of another worker', () => {
     removeTempDirectory(directory);
   });
 
-  it("is rejected with the owner's name, and left unchanged", async () => {
+  it('is rejected with the name of the worker that owns it, and left unchanged', async () => {
     await expect(open(directory, runOf('worker-1'))).rejects.toThrow('belongs to worker-2, not to worker-1');
     const store = await open(directory, runOf('worker-2'));
     expect(store.recovered.runs.map(({ bootCount }) => bootCount)).toEqual([1, 2]);
@@ -63,7 +63,7 @@ describe('metadata for stale disk detection', () => {
     return found;
   }
 
-  it('advances the position with every promise, synced epoch and entry, and persists it', async () => {
+  it('advances and persists its write position with every epoch promise, synced epoch and log entry', async () => {
     const first = await open(directory, { boot: { worker: 'w', runId: 'run-1' } });
     const found = await positions(
       first,

@@ -39,7 +39,7 @@ function stateAt(source: BackupHarness, partition: number, throughSeq: number): 
   return Object.fromEntries(state);
 }
 
-it('restores the state at every restore point from a full backup and the log archive', async () => {
+it('a full backup and the log archive together restore the state at every restore point', async () => {
   const logged = createHarness(1_500);
   const { source } = logged;
   const write = (count: number) => {
@@ -72,7 +72,7 @@ it('restores the state at every restore point from a full backup and the log arc
   expect(readdirSync(source.directory).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
 });
 
-it('encrypts the log archive with the same key as full backups', async () => {
+it('the log archive is encrypted with the same key as full backups', async () => {
   const { recipient, identity } = await generateAgeKeyPair();
   const logged = createHarness(1e6, undefined, [recipient]);
   const { source } = logged;
@@ -97,7 +97,7 @@ it('encrypts the log archive with the same key as full backups', async () => {
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
 
-it('skips ahead when the log was compacted past the archive, and reports the new start position', async () => {
+it('log archiving skips ahead when unarchived entries were compacted, and reports the new start position', async () => {
   const logged = createHarness(1e6);
   const { source } = logged;
   for (let count = 0; count < 5; count += 1) source.write(0, {});
@@ -115,7 +115,7 @@ it('skips ahead when the log was compacted past the archive, and reports the new
   ]);
 });
 
-it('limits buffering while the target is unavailable, and resumes when it recovers', async () => {
+it('log archiving limits buffering while the backup target is unavailable, and resumes when it recovers', async () => {
   let isUnreachable = true;
   const stored = new Map<string, Uint8Array>();
   const target = {
@@ -150,7 +150,7 @@ it('limits buffering while the target is unavailable, and resumes when it recove
   expect(stored.size).toBeGreaterThan(2);
 });
 
-it('returns the version history of a key, latest first and without duplicates from overlapping archives', async () => {
+it('the log archive returns the version history of a key, latest first and without duplicates from overlapping files', async () => {
   const logged = createHarness(1e6);
   const { source } = logged;
   for (const value of ['one', 'two']) source.write(0, { key: 'page', value });
@@ -172,7 +172,7 @@ it('returns the version history of a key, latest first and without duplicates fr
   ]);
 });
 
-it('rejects a fetched file whose hash does not match', async () => {
+it('a fetched log archive file is rejected if its hash does not match', async () => {
   const logged = createHarness(1e6);
   logged.source.write(0, {});
   logged.source.apply(0);

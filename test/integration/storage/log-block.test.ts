@@ -62,13 +62,13 @@ describe('log block', () => {
     );
   });
 
-  it('accepts an entry up to the exact capacity of the block', () => {
+  it('accepts an entry that exactly fills the block', () => {
     const most = blockBytes - blockHeaderBytes - itemBytes;
     expect(new BlockBuilder().fits(entryOfSize(1, most))).toBe(true);
     expect(new BlockBuilder().fits(entryOfSize(1, most + 1))).toBe(false);
   });
 
-  it('detects a bit flip in any byte of the header or the items', () => {
+  it('detects a bit flip in any byte of the header or the entry index', () => {
     const builder = new BlockBuilder();
     builder.add(1, entry(5, 1));
     builder.add(2, entry(5, 2));
@@ -83,7 +83,7 @@ describe('log block', () => {
     expect(() => readBlockHeader(intact.subarray(1))).toThrow('corrupt');
   });
 
-  it('marks the truncated entries of one partition only', () => {
+  it('marks entries as truncated for one partition without affecting others', () => {
     const builder = new BlockBuilder();
     for (let seq = 1; seq <= 3; seq += 1)
       for (const partition of [1, 2]) builder.add(partition, entry(5, seq));
@@ -98,7 +98,7 @@ describe('log block', () => {
   });
 });
 
-describe('multi-block record', () => {
+describe('a log record that spans several blocks', () => {
   it('round-trips entries of any size in the minimum number of blocks', () => {
     const size = fc.oneof(
       fc.integer({ min: 70, max: 700 }),
@@ -151,7 +151,7 @@ describe('multi-block record', () => {
     expect(isLargeEntry(entryOfSize(1, half + 1))).toBe(true);
   });
 
-  it('fills at most eight blocks, including the items', () => {
+  it('fills at most eight blocks, including its entry index', () => {
     const capacity = 8 * (blockBytes - blockHeaderBytes) - 2 * itemBytes;
     const builder = new MultiBlockRecordBuilder();
     builder.add(1, entryOfSize(1, capacity - 3_000));
@@ -163,7 +163,7 @@ describe('multi-block record', () => {
     expect(found(blocks)).toHaveLength(2);
   });
 
-  it('holds only as many entries as there are items that fit in its first block', () => {
+  it('holds only as many entries as can be indexed in its first block', () => {
     const builder = new MultiBlockRecordBuilder();
     let count = 0;
     for (; builder.fits(entryOfSize(count + 1, 80)); count += 1) builder.add(1, entryOfSize(count + 1, 80));

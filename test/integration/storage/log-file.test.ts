@@ -147,7 +147,7 @@ describe('LogFile', () => {
     expect(log.read(2, 1, 1e9)).toEqual([]);
   });
 
-  it('keeps later entries after compaction and reuses the freed slots', () => {
+  it('keeps later entries after compaction and reuses the freed block slots', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 1_000))]);
@@ -165,7 +165,7 @@ describe('LogFile', () => {
     expect(seqs(open(database), 1, 601)).toHaveLength(900);
   });
 
-  it('keeps the promise of a deleted replica', () => {
+  it('keeps the promised epoch of a deleted replica', () => {
     const database = new Database(':memory:');
     open(database).commit([...started, { type: 'delete', partition: 1, recordEpoch: 5 }]);
     const log = open(database);
@@ -175,7 +175,7 @@ describe('LogFile', () => {
     ]);
   });
 
-  it('loses the promise of a deleted replica when `promise-survives-delete` is disabled', () => {
+  it('loses the promised epoch of a deleted replica when `promise-survives-delete` is disabled', () => {
     const log = open();
     log.commit(started);
     disableRule('promise-survives-delete');
@@ -196,7 +196,7 @@ describe('LogFile', () => {
     expect(open(database).recovered(() => 0).replicas[0]).toMatchObject({ lostLog: false, lastSeq: 2 });
   });
 
-  it('persists the lease, the ring, peer boots, commit positions and acknowledgments', () => {
+  it('persists the read lease, the ring configuration, peer boot records, commit positions and acknowledgments', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };

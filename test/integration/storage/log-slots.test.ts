@@ -18,8 +18,8 @@ import {
   slotCount,
 } from './log-contents.js';
 
-describe('log slots', () => {
-  it('fills a block across several commits', () => {
+describe('block slots in the log file', () => {
+  it('let one block be filled across several commits', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit(initialBoot);
@@ -28,7 +28,7 @@ describe('log slots', () => {
     expect(entriesAfterReopen(database, 1)).toHaveLength(60);
   });
 
-  it('writes exactly one page per commit', () => {
+  it('cost exactly one page write per commit', () => {
     const directory = createTempDirectory('memory');
     const file = path.join(directory, 'log.db');
     const log = new LogFile(file, identity);
@@ -42,7 +42,7 @@ describe('log slots', () => {
     removeTempDirectory(directory);
   });
 
-  it('keeps a slot while any of its entries is live', () => {
+  it('stay allocated while any of their entries is live', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 5)), append(2, 5, entries(5, 1, 5))]);
@@ -56,7 +56,7 @@ describe('log slots', () => {
     expect(entriesAfterReopen(database, 2)).toEqual([[5, 6]]);
   });
 
-  it('splits large entries across slots, and ignores obsolete pieces', () => {
+  it('store a large entry in several pieces, and ignore obsolete pieces', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -76,7 +76,7 @@ describe('log slots', () => {
     expect(open(database).freeSlots).toBe(log.freeSlots);
   });
 
-  it('packs the large entries of one transaction contiguously', () => {
+  it('pack the large entries of one transaction contiguously', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 2))]);
@@ -99,7 +99,7 @@ describe('log slots', () => {
     expectAllSlotsFree(log);
   });
 
-  it('drops truncated entries from a multi-block record and keeps the other entries', () => {
+  it('drop truncated entries from a multi-block record and keep the other entries', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -121,7 +121,7 @@ describe('log slots', () => {
     expectAllSlotsFree(log);
   });
 
-  it('drops truncated entries without affecting other partitions in the same block', () => {
+  it('drop truncated entries without affecting other partitions in the same block', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit(initialBoot);
@@ -140,7 +140,7 @@ describe('log slots', () => {
     expectAllSlotsFree(log);
   });
 
-  it('distinguishes the entries of a deleted replica from new entries at the same positions', () => {
+  it('distinguish the entries of a deleted replica from new entries at the same log positions', () => {
     const database = new Database(':memory:');
     const log = open(database);
     // A single transaction, so a naive implementation would put all entries into one block.
@@ -192,7 +192,7 @@ describe('log slots', () => {
     },
   );
 
-  it('returns no entries from a location whose record has since been overwritten', () => {
+  it('return no entries from a location whose record has since been overwritten', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 5))]);
@@ -205,7 +205,7 @@ describe('log slots', () => {
     expect(reader.read(2, 1, places, 1e9)).toEqual([]);
   });
 
-  it('returns entries up to the first missing piece, and reads only the pieces that it needs', () => {
+  it('return entries up to the first missing piece of a multi-block record, and read only the pieces needed', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -224,7 +224,7 @@ describe('log slots', () => {
     ]);
   });
 
-  it('fails to open when corruption cannot be attributed to a partition', () => {
+  it('prevent the log from opening when their corruption cannot be attributed to a partition', () => {
     const database = new Database(':memory:');
     open(database).commit([...initialBoot, append(1, 5, entries(5, 1, 3))]);
     const corrupt = (sql: string) => {
@@ -240,7 +240,7 @@ describe('log slots', () => {
     expect(() => readBlockHeader(null)).toThrow('corrupt');
   });
 
-  it('reports the entries lost with an overwritten block', () => {
+  it('report which entries were lost when a block was overwritten', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -266,7 +266,7 @@ describe('log slots', () => {
     expect(corrupted(large?.slots[4] ?? 0)).toEqual([[1, 63]]);
   });
 
-  it('returns the entries of a record that a lost piece does not affect', () => {
+  it('return those entries of a multi-block record that a lost piece does not affect', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const large = [1, 2, 3].map((partition) => append(partition, 5, [entryOfSize(1, 7_000)]));
@@ -305,7 +305,7 @@ describe('log slots', () => {
     },
   );
 
-  it('does not reuse record numbers that are no longer in the file', () => {
+  it('do not reuse the numbers of records that are no longer in the file', () => {
     const database = new Database(':memory:');
     open(database).commit([...initialBoot, append(1, 5, entries(5, 1, 50))]);
     const log = open(database);
@@ -317,7 +317,7 @@ describe('log slots', () => {
     expect(entriesAfterReopen(database, 2)).toHaveLength(60);
   });
 
-  it('frees all slots of a long log incrementally', () => {
+  it('are freed incrementally when a long log is compacted', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 50_000)), append(2, 5, entries(5, 1, 9))]);

@@ -50,7 +50,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('commits a `note` command even when no other command follows', async () => {
+  it('commits a metadata-only `note` command even when no other command follows', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
     await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] }]);
@@ -128,7 +128,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('commits on the thread that the strategy selects', async () => {
+  it('commits on the thread that the commit strategy selects', async () => {
     const store = await openHere();
     const before = store.log.commitCount;
     await submitDone(store, [promise(1, 5), sync(1, 5)]);

@@ -42,7 +42,7 @@ function schemaOf(file: { database: Database.Database }): { number: unknown; has
   return { number: database.pragma('user_version', { simple: true }), hasTable: found !== undefined };
 }
 
-describe('entry in a new data format', () => {
+describe('a log entry in a new data format', () => {
   let directory: string;
   let log: LogFile;
   let table: TableFile;
@@ -71,7 +71,7 @@ describe('entry in a new data format', () => {
     removeTempDirectory(directory);
   });
 
-  it('upgrades the schema and prevents rollback only when such an entry is written', () => {
+  it('triggers the schema upgrade that prevents a rollback only once it is written', () => {
     const plain = { log: schemaOf(log), table: schemaOf(table) };
     expect(plain).toEqual({
       log: { number: logSchema, hasTable: false },

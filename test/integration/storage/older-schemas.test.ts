@@ -16,7 +16,7 @@ import { createOldStore, revertToReplyRows } from './older-schemas.js';
 
 const upgradePath = /predates data format 2.*Run release 0\.2\.0 until the data format is 2/;
 
-describe('a log', () => {
+describe('a log file', () => {
   const format1 = { schema: 3, ringFormat: 1, hasOwnerTables: true, isKilled: true };
   let directory: string;
 
@@ -56,12 +56,12 @@ describe('a log', () => {
     expect(directoryDigests(directory)).toEqual(before);
   });
 
-  it('that received entries of format 2 before the ring that enables them is rejected', async () => {
+  it('that received entries of data format 2 before the ring configuration that enables the format is rejected', async () => {
     await createOldStore(directory, { ...format1, schema: 4 });
     await expect(open(directory)).rejects.toThrow(upgradePath);
   });
 
-  it('that release 0.2.0 created or restored, and that has no ring yet, is opened', async () => {
+  it('that release 0.2.0 created or restored opens even if it has no ring configuration yet', async () => {
     await createOldStore(directory, { ...format1, ringFormat: null });
     const store = await open(directory);
     expect(store.recovered).toMatchObject({ storeId: 'a1', bootCount: 2 });

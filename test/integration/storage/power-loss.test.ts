@@ -35,7 +35,7 @@ function mount(image: string, directory: string): void {
   run('mount', '-o', 'loop,commit=60', image, directory);
 }
 
-describe('power loss', () => {
+describe('a simulated power loss', () => {
   let directory: string;
   let writer: ChildProcess | null = null;
   const mounted: string[] = [];

@@ -55,7 +55,7 @@ function syncsBetween(trace: string, from: string, to: string): number {
   return lines.slice(start, end).filter((line) => /f(data)?sync\(\d+<[^>]*log\.db-wal>/.test(line)).length;
 }
 
-describe('writer process', () => {
+describe('a process that writes to a local store', () => {
   let directory: string;
   beforeEach(() => {
     directory = createTempDirectory();

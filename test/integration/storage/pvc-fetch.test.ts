@@ -19,7 +19,7 @@ import { LogArchiveHarness } from './log-archive-harness.js';
 
 const server = path.resolve(import.meta.dirname, '../../../node/backup/claim-program.js');
 
-it('copies a backup from a PVC to a directory', async () => {
+it('a test restore copies a backup from a PVC to a local directory', async () => {
   const logged = new LogArchiveHarness(1e6);
   const { source } = logged;
   const keyFile = path.join(source.directory, 'cluster.key');

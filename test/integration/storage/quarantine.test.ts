@@ -44,7 +44,7 @@ describe('quarantined local stores', () => {
     for (const { bytes } of found) expect(bytes).toBeGreaterThan(8_192);
   });
 
-  it('are deleted by number, unless they are retained', async () => {
+  it('can be deleted by their sequence number, unless they are marked as retained', async () => {
     await fill('a1', 'b2', 'c3');
     quarantineLocalStore(directory, 'c', 'w', 'kept');
     await deleteQuarantinedStore(directory, 1);
@@ -60,7 +60,7 @@ describe('quarantined local stores', () => {
   });
 });
 
-describe('crash between the two file renames', () => {
+describe('recovery from a crash between the two file renames of a quarantine', () => {
   /** Simulates a crash after only the first file of a local store was renamed. */
   function interrupt(from: string, to: string, note: string): void {
     renameSync(path.join(directory, from), path.join(directory, to));
@@ -102,7 +102,7 @@ describe('crash between the two file renames', () => {
   });
 });
 
-describe('unquarantine', () => {
+describe('restoring a local store from quarantine', () => {
   it('swaps the active local store with the latest or the specified quarantined one', async () => {
     await fill('a1', 'b2', 'c3');
     expect(unquarantine(directory, null)).toMatchObject({ number: 2 });
@@ -129,7 +129,7 @@ describe('unquarantine', () => {
     expect(await present()).toBe('b2');
   });
 
-  it('is deferred to the next start while the worker runs, and attempted once', async () => {
+  it('is deferred to the next start if the worker is running, and is then attempted once', async () => {
     await fill('a1', 'b2', 'c3');
     const running = await open(directory);
     expect(requestUnquarantine(directory, 2)).toBe(2);

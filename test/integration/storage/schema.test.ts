@@ -30,7 +30,7 @@ describe.each([
   const first = migrations[0]?.number ?? 0;
   const last = first + migrations.length - 1;
 
-  it('matches the golden file', () => {
+  it('matches the checked-in reference schema', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
     migrateForDataFormat(latestFormat(), database, migrations);
@@ -76,7 +76,7 @@ describe.each([
   });
 });
 
-describe('refreshView', () => {
+describe('refreshView for SQL views', () => {
   const bring = (database: Database.Database, sql: string) =>
     refreshView(database, { name: 'shown', sql: `CREATE VIEW shown AS ${sql}` });
   const shown = (database: Database.Database) => database.prepare('SELECT * FROM shown').pluck().all();

@@ -78,7 +78,7 @@ describe('TableFile', () => {
     expect(() => table.apply([{ partition: 1, entries: entries(5, 7, 7) }])).toThrow('without gaps');
   });
 
-  it('retains idempotency records by log time and count, regardless of batching', () => {
+  it('retains idempotency records by log timestamp and count, regardless of batching', () => {
     const write = fc.record({
       wait: fc.integer({ min: 0, max: 700 }),
       key: fc.constantFrom('', 'i1', 'i2', 'i3', 'i4', 'i5', 'i6'),
@@ -278,7 +278,7 @@ describe('TableFile', () => {
     expect(table.positions()).toEqual([{ partition: 1, seq: 3 }]);
   });
 
-  it('keeps its position and staged snapshot when reopened', () => {
+  it('keeps its applied log position and a partly received snapshot when reopened', () => {
     const database = new Database(':memory:');
     const table = open(database);
     table.apply([{ partition: 1, entries: entries(5, 1, 3) }]);

@@ -20,7 +20,7 @@ function tableOf(writes: readonly [partition: number, key: string][]): TableFile
   return table;
 }
 
-it('returns the same rows for partitions read together as for partitions read separately', () => {
+it('a range read of the table returns the same rows whether partitions are read together or separately', () => {
   const write = fc.tuple(fc.constantFrom(...partitions.slice(1)), fc.constantFrom(...keys));
   const range = fc.record({
     start: fc.constantFrom(...keys, ''),

@@ -64,7 +64,7 @@ describe('reclaiming free space in the table file', () => {
     table.close();
   });
 
-  it('does not reclaim a small amount or a small fraction of the file', () => {
+  it('is skipped if the free space is small in absolute terms or as a fraction of the file', () => {
     const isMuch = (empty: number, whole: number, isReclaiming = false) =>
       shouldVacuum(empty * mebibyte, whole * mebibyte, isReclaiming);
     expect([isMuch(60, 61), isMuch(70, 71), isMuch(70, 300), isMuch(80, 300)]).toEqual([

@@ -6,7 +6,7 @@ import { runScenario } from './scenario.js';
 const directory = new URL('../../../../test/simulation/scenarios/', import.meta.url);
 const names = readdirSync(directory).filter((name) => name.endsWith('.txt'));
 
-describe('scenarios', () => {
+describe('the simulation scenario loader', () => {
   it('finds the scenario files', () => {
     expect(names.length).toBeGreaterThanOrEqual(12);
   });

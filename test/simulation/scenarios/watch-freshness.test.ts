@@ -59,7 +59,7 @@ describe('a watch on an isolated primary', () => {
     expect(eventsAfterIsolation()).toEqual(['live']);
   });
 
-  it('is never reported as up to date, although the shared feed is still running', () => {
+  it('is never reported as up to date, although the change feed that it shares is still running', () => {
     const { primary, other } = start();
     const { watch } = watchOn(primary.run);
     run('run 100', `isolate ${primary.number}`, 'run 4000');
@@ -74,7 +74,7 @@ describe('a watch on an isolated primary', () => {
   });
 });
 
-it('keeps idle watches open without renewing the read lease', () => {
+it('a worker keeps idle watches open without renewing the read lease', () => {
   const { primary, other } = start();
   const watches = Array.from({ length: 20 }, () => watchOn(other.run));
   run('run 30000');
@@ -85,7 +85,7 @@ it('keeps idle watches open without renewing the read lease', () => {
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
 });
 
-it('reports a worker as not ready only while it reaches neither a controller nor a quorum', () => {
+it('a worker reports itself as not ready only while it reaches neither a controller nor a quorum', () => {
   const { primary } = start();
   const { worker } = primary.run;
   const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));

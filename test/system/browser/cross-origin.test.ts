@@ -57,7 +57,7 @@ async function useFromPage(allowedOrigins: string[]): Promise<unknown> {
   }, api.url(''));
 }
 
-it('allows all requests from an allowed origin', async () => {
+it('a worker allows all browser requests from an allowed origin', async () => {
   expect(await useFromPage([origin])).toEqual([
     [201, true, '{"key'],
     [412, true, '{"typ'],
@@ -67,6 +67,6 @@ it('allows all requests from an allowed origin', async () => {
   ]);
 });
 
-it('blocks requests from any other origin', async () => {
+it('a worker blocks browser requests from an origin that is not allowed', async () => {
   expect(await useFromPage(['http://localhost:1'])).toEqual(['Failed to fetch']);
 });

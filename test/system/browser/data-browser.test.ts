@@ -124,7 +124,7 @@ describeWith('chromium')('the data browser', () => {
     expect(page.url()).toContain('key=many%2F01');
   });
 
-  it('creates, edits, deletes and undoes changes, each based on the displayed version', async () => {
+  it('creates, edits and deletes keys and undoes changes, each conditional on the displayed version', async () => {
     const { page } = await openBrowser();
     await button(page, 'New key').click();
     await page.getByLabel('Key', { exact: true }).fill('notes/first');

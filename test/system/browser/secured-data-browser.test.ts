@@ -121,7 +121,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     }
   });
 
-  it('needs no sign-in through `kvorum ui`, which has the CA and the token', async () => {
+  it('needs no sign-in when opened through `kvorum ui`, which supplies the CA and the token', async () => {
     const environment = { KVORUM_CA: certificates.caFile, KVORUM_TOKEN: writer };
     const { page } = await enterBy(await startUi(['--endpoint', url, '--timeout', '60s'], environment));
     await page.getByRole('link', { name: 'shop/' }).click();

@@ -78,7 +78,7 @@ describeWith('chromium')('the status page', () => {
     expect(await page.locator('#key-answer').innerText()).not.toContain('tag');
   });
 
-  it('clears the typed key when the user clicks the ring', async () => {
+  it('clears the key lookup field when the user clicks the ring diagram', async () => {
     const { page } = await view('light', 1_440);
     await page.fill('#key', 'greeting');
     await page.getByText(/^Partition \d+: /).waitFor();

@@ -27,7 +27,7 @@ function statusOf(
   };
 }
 
-describe('status findings', () => {
+describe('the diagnosis printed by `kvorum status`', () => {
   it('reports nothing when the cluster is healthy or recovering automatically', () => {
     expect(diagnoseStatus(statusOf({}, worker('worker-1')))).toEqual([]);
     expect(diagnoseStatus(statusOf({ underReplicated: 3, settling: 3 }, worker('worker-1')))).toEqual([]);
@@ -67,7 +67,7 @@ describe('status findings', () => {
   });
 });
 
-describe('explain findings', () => {
+describe('the diagnosis printed by `kvorum explain`', () => {
   const explained = (safe: boolean, ...reachable: boolean[]): ExplainResponse => ({
     ...{
       key: 'key',

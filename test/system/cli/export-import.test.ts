@@ -27,7 +27,7 @@ function run(args: string[], { environment, ...others }: CommandOptions = {}) {
   });
 }
 
-it('keeps TTLs through export and import, and reports expired rows', async () => {
+it('`kvorum export` and `import` preserve TTLs, and report expired rows', async () => {
   await api.put('lock?ttl=600', 'holder');
   const [row = ''] = (await run(['export'])).stdout.toString().split('\n');
   expect((await run(['export', '--omit-expiring'])).stdout.toString()).toBe(
@@ -41,7 +41,7 @@ it('keeps TTLs through export and import, and reports expired rows', async () =>
   expect((await api.fetch('/v1/kv/lock?includeTtl=true')).headers.has('Kvorum-Expires-In')).toBe(true);
 });
 
-it('reads a FIFO once, and leaves no temporary file', async () => {
+it('`kvorum import` reads a FIFO once, and leaves no temporary file', async () => {
   const fifo = path.join(directory, 'fifo');
   execFileSync('mkfifo', [fifo]);
   const codeOf = async (...args: string[]) =>
@@ -52,7 +52,7 @@ it('reads a FIFO once, and leaves no temporary file', async () => {
   expect(readdirSync(directory).filter((name) => name.includes('spool'))).toEqual([]);
 });
 
-it('imports the contents that it validated, even if the file changes', async () => {
+it('`kvorum import` imports the contents that it validated, even if the file changes', async () => {
   const file = path.join(directory, 'changing');
   writeFileSync(file, exportedRows(2));
   // The command connects after the validation.
@@ -61,19 +61,19 @@ it('imports the contents that it validated, even if the file changes', async () 
   expect(api.store.rows.size).toBe(2);
 });
 
-it('stores nothing of a file whose last line is invalid', async () => {
+it('`kvorum import` stores nothing of a file whose last line is invalid', async () => {
   const input = Buffer.from(exportedRows(3_000).replace('"rows/2999"', '"\xe4"'), 'latin1');
   const { code, stderr } = await run(['import', '-'], { input });
   expect([code, api.store.rows.size]).toEqual([1, 0]);
   expect(stderr).toContain('line 3000: invalid UTF-8. Nothing was stored.');
 });
 
-it('rejects a transaction that is not UTF-8', async () => {
+it('the CLI rejects a transaction that is not valid UTF-8', async () => {
   const input = Buffer.from('{"do":[{"op":"put","key":"a","value":"caf\xe9"}]}', 'latin1');
   expect([(await run(['txn', '-'], { input })).code, api.store.rows.size]).toEqual([2, 0]);
 });
 
-it('verifies a file that is larger than its heap', async () => {
+it('`kvorum verify` handles a file that is larger than its heap', async () => {
   const file = path.join(directory, 'large');
   const megabyte = `{"key":"k","value":"${'x'.repeat(10_000)}"}\n`.repeat(100);
   for (let count = 0; count < 100; count += 1) appendFileSync(file, megabyte);

@@ -44,7 +44,7 @@ function run(args: readonly string[], options: CommandOptions = {}): Promise<Com
   return kvorum(['--kube', ...args], { ...options, environment });
 }
 
-describe('a cluster in Kubernetes', () => {
+describe('the CLI with a cluster in Kubernetes', () => {
   it.each(keyCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
     const { endpoints, fetch } = await findCluster({}, 10_000);
     expect(endpoints.length).toBe(3);
@@ -99,7 +99,7 @@ describe('a cluster in Kubernetes', () => {
     await stopUiProcesses();
   });
 
-  it('is never guessed, and a failed lookup is not reported as a missing key', async () => {
+  it('never guesses which cluster is meant, and does not report a failed cluster lookup as a missing key', async () => {
     const endings = {
       'get absent': 1,
       'get key -n two': 2,
@@ -140,7 +140,7 @@ describe('the command line', () => {
     );
   });
 
-  it('targets the suggested next command at the same cluster', () => {
+  it('suggests follow-up commands that address the same cluster', () => {
     const options = { context: 'there', cluster: 'kv' };
     expect(withSelectionFlags(options, 'kvorum status')).toBe(
       'kvorum --kube --context there --cluster kv status',

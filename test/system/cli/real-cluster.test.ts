@@ -84,7 +84,7 @@ describe('kvorum', () => {
     expect(await run(['get', 'empty'])).toMatchObject({ code: 0, stdout: Buffer.alloc(0), stderr: '' });
   });
 
-  it('stores a content type that depends on the source of the value', async () => {
+  it('chooses the content type by where the value comes from', async () => {
     const typeOf = async (key: string) =>
       (await fetch(`${cluster.workerUrl(1)}/v1/kv/${key}`)).headers.get('content-type');
     await run(['put', 'typed', 'text']);
@@ -317,7 +317,7 @@ describe('kvorum', () => {
     expect(await codeOf('get', 'refused')).toBe(1);
   });
 
-  it('loads neither Kubernetes code nor the launcher for a plain get', async () => {
+  it('loads neither Kubernetes code nor the launcher for a simple `get`', async () => {
     const environment = { NODE_V8_COVERAGE: path.join(directory, 'loaded') };
     await run(['put', 'key', 'value']);
     expect((await run(['get', 'key'], { environment })).code).toBe(0);

@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => store.stop());
 afterEach(stopUiProcesses);
 
-it('serves the web UI and proxies reads and writes', async () => {
+it('`kvorum ui` serves the web UI and proxies reads and writes', async () => {
   const address = await startUi(['--endpoint', `http://127.0.0.1:1,${store.url('')}`]);
   const fetchUi = await openUi(address);
   const page = await fetchUi('/ui/');
@@ -34,7 +34,7 @@ it('serves the web UI and proxies reads and writes', async () => {
   expect((await fetchUi('/')).headers.get('location')).toBe('/ui/');
 });
 
-it('discovers the status page through a worker, unless it belongs to another cluster', async () => {
+it('`kvorum ui` discovers the status page through a worker, and ignores a status page of another cluster', async () => {
   const known = { ports: [1] };
   const controller = createServer((request, response) => {
     const workers = known.ports.map((port) => ({ url: `http://127.0.0.1:${port}` }));
@@ -57,7 +57,7 @@ it('discovers the status page through a worker, unless it belongs to another clu
   }
 });
 
-it('requires the secret URL and rejects cross-origin requests', async () => {
+it('`kvorum ui` requires the secret URL and rejects cross-origin requests', async () => {
   const address = await startUi(['--endpoint', store.url('')]);
   const { origin } = new URL(address);
   expect((await fetch(`${origin}/v1/keys`)).status).toBe(403);
@@ -68,7 +68,7 @@ it('requires the secret URL and rejects cross-origin requests', async () => {
   expect((await fetchUi('/v1/keys', { headers: foreign })).status).toBe(403);
 });
 
-it('exits with 3 if the cluster is unreachable', async () => {
+it('`kvorum ui` exits with 3 if the cluster is unreachable', async () => {
   const gone = await new RunningApi().start();
   await gone.stop();
   const ended = await kvorum(['ui', '--no-open', '--endpoint', gone.url(''), '--timeout', '5s']);

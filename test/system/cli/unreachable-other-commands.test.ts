@@ -90,7 +90,7 @@ afterAll(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-it('every command exits with the code for its failure and prints nothing to stdout', async () => {
+it('when the cluster is unreachable, every command exits with the matching exit code and prints nothing to stdout', async () => {
   const runs = commands.flatMap(({ words, unsure, goesOn = [] }) =>
     [...places].flatMap(([place, { url, ending }]) => {
       if (goesOn.includes(place)) return [];

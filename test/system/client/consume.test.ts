@@ -20,7 +20,7 @@ afterEach(() => {
   jest.restoreAllMocks();
 });
 
-it('releases a job whose claim is aborted in transit, without counting an attempt', async () => {
+it('`consume` releases a job whose claim request is aborted in transit, without counting a delivery attempt', async () => {
   const store = new MemoryStore();
   const aborting = new AbortController();
   const fetch: Fetch = async (url, init) => {
@@ -34,7 +34,7 @@ it('releases a job whose claim is aborted in transit, without counting an attemp
   expect(await claim(kv, queue)).toMatchObject({ key, attempt: 1 });
 });
 
-it('reports the key of an undecodable job, and does not redeliver it immediately', async () => {
+it('`consume` reports the key of an undecodable job, and does not redeliver it immediately', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   const { key } = await enqueue(kv, queue, 'not JSON');
   await enqueue(kv, queue, '"valid"');
@@ -43,7 +43,7 @@ it('reports the key of an undecodable job, and does not redeliver it immediately
   expect((await claim(jobs, queue))?.value).toBe('valid');
 });
 
-it('stays below the listener limit of a signal, whatever the concurrency', async () => {
+it('`consume` stays below the listener limit of an AbortSignal at any concurrency', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   const stopping = new AbortController();
   const added = jest.spyOn(AbortSignal.prototype, 'addEventListener');
@@ -57,7 +57,7 @@ it('stays below the listener limit of a signal, whatever the concurrency', async
   expect(Math.max(...listeners)).toBeLessThan(10);
 });
 
-it('reports a job whose claim expired before it could be deleted', async () => {
+it('`consume` reports a job whose claim expired before it could be deleted', async () => {
   const store = new MemoryStore();
   const direct = connect('http://store', { fetch: store.fetch });
   const fetch: Fetch = async (url, init) => {
@@ -77,7 +77,7 @@ it('reports a job whose claim expired before it could be deleted', async () => {
   expect(failed).toMatchObject([{ key, attempt: 1, deadLettered: false }]);
 });
 
-it('uses every attempt of a job that its handler releases before it throws', async () => {
+it('`consume` counts every delivery attempt of a job whose handler releases it and then throws', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   await enqueue(kv, queue, 'job');
   const attempts: number[] = [];
@@ -90,7 +90,7 @@ it('uses every attempt of a job that its handler releases before it throws', asy
   expect(attempts).toEqual([1, 2, 3]);
 });
 
-it('does not charge a new job with the failure of a deleted job that had the same key', async () => {
+it('`consume` does not count the failure of a deleted job against a new job with the same key', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   const key = `${queue}own`;
   await kv.put(key, 'first');
@@ -123,7 +123,7 @@ function connectWithSlowFailure(store: MemoryStore) {
   return connect('http://store', { fetch });
 }
 
-it('runs a job whose claim request was retried for longer than the TTL', async () => {
+it('`consume` runs a job even if its claim request was retried for longer than the claim TTL', async () => {
   const store = new MemoryStore();
   await enqueue(connect('http://store', { fetch: store.fetch }), queue, 'job');
   const [handler, onError] = [jest.fn(), jest.fn<() => void>()];
@@ -133,7 +133,7 @@ it('runs a job whose claim request was retried for longer than the TTL', async (
   expect([handler.mock.calls.length, onError.mock.calls]).toEqual([1, []]);
 });
 
-it('runs the work of a lock whose request was retried for longer than the TTL', async () => {
+it('the callback of a lock runs even if the lock request was retried for longer than the lock TTL', async () => {
   expect(await withLock(connectWithSlowFailure(new MemoryStore()), 'lock', () => 'done')).toBe('done');
 });
 

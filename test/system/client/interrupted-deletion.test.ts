@@ -20,20 +20,20 @@ async function interrupted() {
   return { kv: connect('http://store', { fetch }), direct, version };
 }
 
-it('delete reports a conflict with an unknown effect', async () => {
+it('a delete whose retry fails its condition reports a conflict with an unknown outcome, as dependent keys may be gone', async () => {
   const { kv, version } = await interrupted();
   const deletion = kv.delete('{s}', { ifMatch: version });
   await expect(deletion).rejects.toThrow(ConflictError);
   await expect(deletion).rejects.toMatchObject({ applied: 'unknown', attempts: 2 });
 });
 
-it('delete reports that nothing was applied if its first attempt fails the condition', async () => {
+it('a delete reports that nothing was applied if its first attempt fails the condition', async () => {
   const { direct, version } = await interrupted();
   await direct.put('{s}', 'active');
   await expect(direct.delete('{s}', { ifMatch: version })).rejects.toMatchObject({ applied: 'nothing' });
 });
 
-it('a transaction that deletes a key fails instead of running again', async () => {
+it('an interrupted transaction that deletes a key fails instead of running again after a conflict', async () => {
   const { kv } = await interrupted();
   const cleanup = transaction(kv, async (t) => {
     if ((await t.get('{s}'))?.value === 'idle') t.delete('{s}');
@@ -41,7 +41,7 @@ it('a transaction that deletes a key fails instead of running again', async () =
   await expect(cleanup).rejects.toThrow(UnknownOutcomeError);
 });
 
-it('a transaction that deletes no key runs again', async () => {
+it('an interrupted transaction that deletes no key runs again after a conflict', async () => {
   const { kv } = await interrupted();
   await transaction(kv, async (t) => t.put('{s}', `was ${(await t.get('{s}'))?.value}`));
   expect((await kv.get('{s}'))?.value).toBe('was active');

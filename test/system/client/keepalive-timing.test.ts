@@ -15,10 +15,10 @@ const after = (monotonicMs: number, wallMs = monotonicMs) => ({
   wallMs: since.wallMs + wallMs,
 });
 
-describe('keepalive timing', () => {
+describe('the keepalive timing of a lock', () => {
   const timing = startKeepaliveTiming(since, 15_000);
 
-  it('measures the TTL from the request and expires 10% early', () => {
+  it('measures the TTL from when the request was sent, and treats the lock as expired 10% early', () => {
     expect(remainingHoldMs(timing, after(0))).toBe(13_500);
     expect(remainingHoldMs(timing, after(13_400))).toBe(100);
     expect(remainingHoldMs(timing, after(14_000))).toBe(0);
@@ -37,7 +37,7 @@ describe('keepalive timing', () => {
     );
   });
 
-  it('checks every second, or ten times per TTL if that is more often', () => {
+  it('checks for expiry every second, or ten times per TTL if that is more often', () => {
     expect(nextCheckDelayMs(timing, after(0))).toBe(1_000);
     expect(nextCheckDelayMs(timing, after(13_400))).toBe(100);
     expect(nextCheckDelayMs(startKeepaliveTiming(since, 2_000), after(0))).toBe(200);

@@ -77,7 +77,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
 /** Exported functions that send no request, or that run until they are aborted. */
 const others = ['connect', 'json', 'consume'];
 
-describe('a call', () => {
+describe('a client library call', () => {
   it.each(Object.keys(serverFaults) as (keyof typeof serverFaults)[])(
     'terminates if the server %s',
     async (fault) => {
@@ -156,7 +156,7 @@ describe('a call', () => {
     await connect('http://store', { fetch, token: 'from a file\n' }).put('key', 'value');
   });
 
-  it('is not retried once its idempotency key may have expired, as after a host sleep', async () => {
+  it('is not retried once its idempotency key may have expired, for example after the host was suspended', async () => {
     const now = jest.spyOn(Date, 'now');
     const { fetch, requested } = storeBeside(() => {
       now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);

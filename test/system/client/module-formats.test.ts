@@ -23,7 +23,7 @@ function node(...args: string[]): { status: number | null; output: string } {
   return { status, output: stdout + stderr };
 }
 
-it('works in Jest with the default configuration', () => {
+it('the client package works in Jest with the default configuration', () => {
   const test = `
     const { ConflictError, renew } = require('@kvorum/client');
     const { memoryStore } = require('@kvorum/client/testing');
@@ -34,13 +34,13 @@ it('works in Jest with the default configuration', () => {
   expect(node(jest, '--runInBand', '--cacheDirectory', 'cache')).toMatchObject({ status: 0 });
 });
 
-it('gives `import` and `require` the same classes in Node.js', () => {
+it('the client package gives `import` and `require` the same classes in Node.js', () => {
   const code = `import('@kvorum/client').then((esm) =>
     process.stdout.write(String(esm.KvorumError === require('@kvorum/client').KvorumError)))`;
   expect(node('--no-warnings', '--eval', code)).toEqual({ status: 0, output: 'true' });
 });
 
-it('has type declarations for both module formats', () => {
+it('the client package has type declarations for both module formats', () => {
   const source = `import { connect } from '@kvorum/client';
     export const value: Promise<string | undefined> = connect().get('key').then((row) => row?.value);`;
   const files = ['commonjs.cts', 'module.mts'];

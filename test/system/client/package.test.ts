@@ -26,7 +26,7 @@ function versionIn(...file: string[]): unknown {
   return (JSON.parse(readFileSync(path.join(root, ...file), 'utf8')) as { version: unknown }).version;
 }
 
-describe('the package', () => {
+describe('the client package', () => {
   it('bundles to at most 6 KB for get and put, with no third-party code', async () => {
     const { gzipBytes, inputs } = await bundled(`
       import { connect } from '@kvorum/client';

@@ -40,7 +40,7 @@ const noQuorum = response(503, 'no-quorum');
 const absent = response(404, 'key-not-found');
 const conflict = response(412, 'precondition-failed');
 
-describe('after an attempt', () => {
+describe('the client’s retry policy after a failed attempt', () => {
   it.each([
     ['success', response(200, 'done')],
     ['that the key is absent', absent],
@@ -76,7 +76,7 @@ describe('after an attempt', () => {
     expect(after(read, [later], { remainingMs: 900 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('does not retry a write close to its timeout while nothing can have been applied', () => {
+  it('does not retry a write shortly before its timeout if the write is known not to have been applied', () => {
     expect(after(write, [noQuorum], { remainingMs: 4_900 })).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
@@ -86,7 +86,7 @@ describe('after an attempt', () => {
     expect(after(read, [rejected, rejected], late)).toMatchObject({ type: 'repeat' });
   });
 
-  it('retries a broken connection immediately and for free once, then with backoff and retry budget', () => {
+  it('retries the first broken connection immediately, and later ones with backoff and at the cost of retry budget', () => {
     expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, switchEndpoint: true, cost: 0 });
     expect(after(write, [broken], { credit: 0 })).toMatchObject({ type: 'repeat' });
     expect(after(write, [broken, broken])).toMatchObject({ type: 'repeat', pauseMs: 100, cost: 1 });
@@ -112,7 +112,7 @@ describe('after an attempt', () => {
   });
 });
 
-describe('the reported outcome after an attempt without a response', () => {
+describe('the `applied` field of the error after an attempt that got no response', () => {
   it.each([
     ['a precondition that may be met later', conflict],
     ['an absent key, which may exist when the first attempt arrives', absent],
@@ -124,7 +124,7 @@ describe('the reported outcome after an attempt without a response', () => {
     expect(after(write, [rejected, outcome])).not.toMatchObject({ applied: 'unknown' });
   });
 
-  it('is "nothing" if the precondition requires a superseded version', () => {
+  it('is "nothing" if the write requires a version that has since been replaced', () => {
     const call = { ...write, hasVersionCondition: true };
     expect(after(call, [broken, conflict])).toEqual({ type: 'fail', applied: 'nothing' });
   });

@@ -37,8 +37,8 @@ function delayed(store: MemoryStore) {
 const anyReplica = 'consistency=eventual';
 const primary = '';
 
-describe('a session', () => {
-  it('reads from any replica that has the versions it wrote or read', async () => {
+describe('a client session', () => {
+  it('reads from any replica that has the versions that the session has written or read', async () => {
     const { kv, session, reads } = storeOf();
     await session.get('key');
     const { version } = await session.put('key', 'value');
@@ -83,7 +83,7 @@ describe('a session', () => {
     expect(reads.at(-1)).toBe(primary);
   });
 
-  it('requires the later of two minimum versions, and none for a linearizable read', async () => {
+  it('requires the later of its own and the caller’s minimum version, and none for a linearizable read', async () => {
     const { session, reads } = storeOf();
     const { version } = await session.put('key', 'value');
     await session.get('key', { minVersion: '1-0' });
@@ -106,7 +106,7 @@ describe('a session', () => {
     expect(reads).toEqual([primary, primary]);
   });
 
-  it('keeps a recorded absence when an older response arrives late', async () => {
+  it('still remembers that a key was absent when an older response arrives late', async () => {
     const { session, others, reads, instead, store } = storeOf();
     await others.put('key', 'value');
     const { fetch, give } = delayed(store);
@@ -120,7 +120,7 @@ describe('a session', () => {
     expect(reads).toEqual([anyReplica, anyReplica, primary]);
   });
 
-  it('reads from the primary for keys that it may have evicted', async () => {
+  it('reads from the primary for keys whose versions it may have evicted from memory', async () => {
     const { session, reads } = storeOf();
     for (let key = 0; key <= 1_000; key += 1) await session.get(`key ${key}`);
     reads.length = 0;

@@ -41,7 +41,7 @@ async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
   return outcome;
 }
 
-describe('a call', () => {
+describe('a client library call', () => {
   it('has time to send a large value over a slow link', async () => {
     const { fetch, requests } = slowStore({ beginMs: 9_000 });
     const images = connect('http://store', { fetch }).collection('', bytes);

@@ -20,7 +20,7 @@ function guarded(allowed: Set<string>) {
   return { fetch, seen };
 }
 
-describe('a token', () => {
+describe('the client’s bearer token', () => {
   it('is sent with every request, and is refreshed when the cluster rejects it', async () => {
     const allowed = new Set(['Bearer first']);
     const { fetch, seen } = guarded(allowed);

@@ -15,7 +15,7 @@ async function accounts() {
   return { kv, numbers, set };
 }
 
-describe('a callback that throws', () => {
+describe('a transaction callback that throws', () => {
   it('runs again if its reads were inconsistent', async () => {
     const { numbers, set } = await accounts();
     let runs = 0;
@@ -43,8 +43,8 @@ describe('a callback that throws', () => {
   });
 });
 
-describe('an undecodable value written by a conflicting writer', () => {
-  it('is decoded only when the callback reads it, so that no rejection goes unhandled', async () => {
+describe('an undecodable value that a conflicting writer stores during a transaction', () => {
+  it('is decoded only when the transaction callback reads it, so that no promise rejection goes unhandled', async () => {
     const { kv } = await accounts();
     const events: string[] = [];
     const decode = (bytes: Uint8Array) => (events.push('decode'), json().decode(bytes));
@@ -59,7 +59,7 @@ describe('an undecodable value written by a conflicting writer', () => {
     expect(events).toEqual(['get', 'decode', 'get', 'decode']);
   });
 
-  it('can be caught and overwritten', async () => {
+  it('raises an error that the callback can catch before overwriting the value', async () => {
     const { kv, numbers } = await accounts();
     await kv.put('a', 'not JSON');
     await transaction(numbers, async (t) => {

@@ -84,7 +84,7 @@ describe('a watch', () => {
     expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'a' });
   });
 
-  it('includes writes by other clients once it is ready, and does not poll until it is iterated', async () => {
+  it('includes writes by other clients once it is ready, and does not poll until the caller iterates over it', async () => {
     const requests: string[] = [];
     const { kv, far } = twoWays((url, deliver) => (requests.push(url.search), deliver()));
     const changes = watchKeys(far.collection('x/'), { key: 'b' });
@@ -105,7 +105,7 @@ describe('a watch', () => {
     await expect(changes.next()).rejects.toThrow(AccessError);
   });
 
-  it('does not repeat a listed value after an empty poll that was still catching up', async () => {
+  it('does not deliver a value from the initial listing again after an empty poll that was still catching up', async () => {
     let polls = 0;
     const { kv, far } = twoWays(async (url, deliver) => {
       if (url.pathname === '/v1/keys') await kv.put('a', 'listed');
@@ -175,8 +175,8 @@ describe('a watch', () => {
   });
 });
 
-describe('a mirror', () => {
-  it('reports when it is stale, and keeps the old state until the new one is complete', async () => {
+describe('a client-side mirror of keys', () => {
+  it('reports when it is stale, and keeps its old contents until they are completely reloaded', async () => {
     let isRefused = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = await deliver();
@@ -210,7 +210,7 @@ describe('a value that the codec rejects', () => {
     return { kv, flags: kv.collection('flags/', json()) };
   }
 
-  it('is an event of a watch, which continues', async () => {
+  it('is reported as an event by a watch, and the watch continues', async () => {
     const { kv, flags } = await flagsWithInvalidValue();
     const changes = watch(flags);
     await kv.put('flags/b', 'False');
@@ -219,7 +219,7 @@ describe('a value that the codec rejects', () => {
     expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'c' });
   });
 
-  it('is listed by a mirror until it is corrected, while other keys stay current', async () => {
+  it('is listed as invalid by a client-side mirror until it is corrected, while other keys stay current', async () => {
     const { kv, flags } = await flagsWithInvalidValue();
     const stopping = new AbortController();
     const mirrored = await mirror(flags, { signal: stopping.signal });
@@ -240,7 +240,7 @@ describe('a value that the codec rejects', () => {
     expect([value?.key, skipped]).toEqual(['b', ['a']]);
   });
 
-  it('does not make a batch deny its writes', async () => {
+  it('does not make a batch report that its writes were not applied', async () => {
     const { flags } = await flagsWithInvalidValue();
     const operations = [{ op: 'delete', key: 'b' } as const, { op: 'get', key: 'a' } as const];
     await expect(batch(flags, operations)).rejects.toMatchObject({ key: 'a', applied: 'unknown' });

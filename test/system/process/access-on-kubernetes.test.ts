@@ -39,14 +39,14 @@ async function everywhere(status: number, target = '/v1/kv/shop%2F1'): Promise<v
   });
 }
 
-it('rejects all requests until the access policy is loaded', async () => {
+it('a worker on Kubernetes rejects all requests until the access policy is loaded', async () => {
   await cluster.startOperator();
   expect(await statuses('/readyz', null)).toEqual([503, 503, 503]);
   const rejected = await cluster.request(1, '/v1/kv/a', pod);
   expect(await rejected.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
 });
 
-it('grants a pod the permissions of a KvorumAccess on every worker until it is deleted', async () => {
+it('every worker grants a pod the permissions of a KvorumAccess object until the object is deleted', async () => {
   cluster.startAccess();
   await everywhere(403);
   expect(await statuses('/v1/kv/shop%2F1', null)).toEqual([401, 401, 401]);
@@ -62,7 +62,7 @@ it('grants a pod the permissions of a KvorumAccess on every worker until it is d
   await everywhere(403);
 });
 
-it('restores keys with a KvorumRestore regardless of the access policy', async () => {
+it('a KvorumRestore restores keys regardless of the access policy', async () => {
   const directory = cluster.processes.of('backups');
   const valueOf = async (key: string) => (await cluster.request(1, `/v1/kv/shop%2F${key}`, pod)).text();
   allow();
@@ -85,7 +85,7 @@ it('restores keys with a KvorumRestore regardless of the access policy', async (
   cluster.remove('kvorumaccesses', 'shop');
 });
 
-it("keeps enforcing the policy without the API server and operator, even if a worker's copy is corrupt", async () => {
+it('workers keep enforcing the access policy without the API server and operator, even if one worker’s copy is corrupt', async () => {
   allow();
   await eventually('the status', () => {
     const found = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumaccesses', 'shop');

@@ -51,7 +51,7 @@ function command(token: string, ...args: string[]) {
   return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...args], { env, encoding: 'utf8' });
 }
 
-it('authenticates a token on every worker and limits it to its keys', async () => {
+it('every worker authenticates a token and limits it to its permitted keys', async () => {
   const put = { method: 'PUT', body: 'x' };
   expect((await request(0, '/v1/kv/shop%2F1', null, put)).status).toBe(401);
   expect((await request(0, '/v1/kv/shopping', shop, put)).status).toBe(403);
@@ -67,7 +67,7 @@ it('authenticates a token on every worker and limits it to its keys', async () =
   expect((await fetch(`${cluster.controller}/v1/status`)).status).toBe(200);
 });
 
-it('authenticates the CLI, which can also generate tokens', () => {
+it('the CLI authenticates with a token, and can generate tokens', () => {
   expect(command(shop, 'get', 'shop/1')).toMatchObject({ status: 0, stdout: 'x' });
   expect(command(shop, 'get', 'other').status).toBe(4);
   expect(command('', 'get', 'shop/1').status).toBe(4);
@@ -78,7 +78,7 @@ it('authenticates the CLI, which can also generate tokens', () => {
   expect(line).toBe(`tokenSha256: '${hashToken(token)}'`);
 });
 
-it('starts a backup only for a token that may read all keys', async () => {
+it('a backup can be started only with a token that may read all keys', async () => {
   const backup = (token: string) =>
     command(token, 'backup', '--to', path.join(directory, 'backup'), '--controller', cluster.controller);
   expect([backup('').status, backup(shop).status]).toEqual([4, 4]);
@@ -91,7 +91,7 @@ it('starts a backup only for a token that may read all keys', async () => {
     expect(await eventually(url, async () => (await fetch(url)).text())).not.toContain('canary');
 });
 
-it('does not send a token in plaintext to the remote controller of a cluster with TLS', () => {
+it('the CLI does not send a token in plaintext to the remote controller of a cluster with TLS', () => {
   const remote = ['--endpoint', 'https://kv.example:7401', '--controller', 'http://kv.example:7400'];
   expect(command(admin, 'backup', ...remote)).toMatchObject({
     status: 2,
@@ -99,7 +99,7 @@ it('does not send a token in plaintext to the remote controller of a cluster wit
   });
 });
 
-it('keeps the previous policy when the file is invalid, and closes a watch on revocation', async () => {
+it('a worker keeps the previous access policy when the policy file is invalid, and closes a watch on revocation', async () => {
   const watching = await request(1, '/v1/watch?prefix=shop/', shop);
   expect(watching.status).toBe(200);
   writeFileSync(file, `${grant('admin', admin, '*')}---\nkind: [`);
@@ -113,7 +113,7 @@ it('keeps the previous policy when the file is invalid, and closes a watch on re
   await eventually('the right to be gone everywhere', allAnswer(shop, 401));
 });
 
-it('reports a rejected policy in the status and the metrics until it is corrected', async () => {
+it('a rejected access policy is reported in the status and the metrics until it is corrected', async () => {
   const reported = async (kinds: string[]) => {
     const { rejectedConfiguration = [] } = await cluster.status();
     return rejectedConfiguration.map(({ kind }) => kind).join() === kinds.join() || undefined;
@@ -145,7 +145,7 @@ it('reports a rejected policy in the status and the metrics until it is correcte
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 0');
 });
 
-it('rejects all tokens while the file is deleted', async () => {
+it('all tokens are rejected while the access policy file is missing', async () => {
   rmSync(file);
   await eventually('the revocation', allAnswer(admin, 401));
   expect((await request(0, '/v1/kv/shop%2F1', shop)).status).toBe(401);
@@ -153,7 +153,7 @@ it('rejects all tokens while the file is deleted', async () => {
   await eventually('the token to work again', allAnswer(admin, 200));
 });
 
-it('rejects all requests on a worker that starts with an invalid policy file', async () => {
+it('a worker that starts with an invalid access policy file rejects all requests', async () => {
   writeFileSync(file, 'kind: [');
   const [worker] = (await cluster.status()).workers;
   process.kill(worker?.pid ?? 0, 'SIGKILL');
@@ -172,7 +172,7 @@ it('rejects all requests on a worker that starts with an invalid policy file', a
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(200);
 });
 
-it('refuses to launch with an invalid or missing policy file', () => {
+it('the launcher refuses to start with an invalid or missing access policy file', () => {
   const damaged = path.join(directory, 'damaged.yaml');
   writeFileSync(damaged, whole.replace('rules:', 'rights:'));
   for (const [given, reason] of [

@@ -151,7 +151,7 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
       },
     );
 
-    it('pointer: the latest point can be restored', async () => {
+    it('the latest data can still be restored when the pointer file is damaged', async () => {
       const directory = await corruptedCopy(archives[name], 'pointer', damage);
       const outcome = await restore(directory).catch((error: unknown) =>
         restore(directory, suggestion(messageOf(error))),
@@ -161,7 +161,7 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
   });
 });
 
-describe('selection', () => {
+describe('selecting and verifying backups in a backup target', () => {
   it('does not fall back to an earlier restore point if the one for the requested time is missing', async () => {
     const { files } = archives.plaintext;
     const directory = await corruptedCopy(archives.plaintext, 'mark', corruptions.missing);
@@ -171,7 +171,7 @@ describe('selection', () => {
     expect((await verify(directory, { at })).problems).toEqual([expect.stringContaining('is missing')]);
   });
 
-  it('detects the deletion of the entire log, or of the entire newest backup', async () => {
+  it('detects the deletion of the entire log archive, or of the entire newest backup', async () => {
     const { folder, timeline, backups } = archives.plaintext;
     const copy = recorded.copyOf(folder, work);
     fs.rmSync(path.join(copy, timeline, 'log'), { recursive: true });
@@ -194,7 +194,7 @@ describe('selection', () => {
     expect(await catalog.selectIntact({ store: '', backup: '' })).toMatchObject({ wallMs: latestMs });
   });
 
-  it('accepts a log whose start retention has pruned, and reports only the remaining range', async () => {
+  it('accepts a log archive whose start was pruned by retention, and reports only the remaining range', async () => {
     const { folder, timeline, files } = archives.plaintext;
     const copy = recorded.copyOf(folder, work);
     for (const mark of recorded.filesIn(copy))
@@ -236,7 +236,7 @@ describe('selection', () => {
     });
   });
 
-  it('verifies a shared target per cluster', async () => {
+  it('verifies each cluster separately in a target that several clusters share', async () => {
     const { plaintext, encrypted } = archives;
     const directory = await corruptedCopy(plaintext, 'tail', corruptions.missing);
     fs.cpSync(encrypted.folder, directory, { recursive: true });
@@ -247,7 +247,7 @@ describe('selection', () => {
       expect(await problems(options)).toEqual([expect.stringContaining('is missing')]);
   });
 
-  it('copies a recovery point with its log, as the test restore does for a volume', async () => {
+  it('copies a recovery point with its archived log, as a test restore does for a PVC', async () => {
     const { folder, files } = archives.encrypted;
     for (const desired of [{}, { at: files.mark.intactMs }]) {
       const copy = fs.mkdtempSync(path.join(work, 'point-'));
@@ -266,7 +266,7 @@ describe('a restoring worker', () => {
       clock: { now: () => now } as Clock,
     });
 
-  it('does not retry after corruption, and accepts the suggested point', async () => {
+  it('does not retry a corrupt backup, and accepts the recovery point that the error suggests', async () => {
     const directory = await corruptedCopy(
       archives.plaintext,
       'log segment',
@@ -323,7 +323,7 @@ describe('command line', () => {
     output: expect.stringContaining(text) as unknown,
   });
 
-  it('fails on a corrupt log archive, and restores the suggested point', async () => {
+  it('fails to restore from a corrupt log archive, and restores the recovery point that the error suggests', async () => {
     const directory = await corruptedCopy(archives.encrypted, 'log segment', corruptions.truncated);
     const dataDir = path.join(work, 'restored');
     const failed = await start('cli/local/restore.js', ['--from', directory, '--data-dir', dataDir]).ended;
@@ -362,7 +362,7 @@ describe('command line', () => {
     ]);
   });
 
-  it('uses the backups of the running cluster in a shared target', async () => {
+  it('uses the backups of the running cluster when several clusters share a backup target', async () => {
     const directory = recorded.copyOf(archives.plaintext.folder, work);
     const cluster = await recorded.startArchiving(directory);
     try {

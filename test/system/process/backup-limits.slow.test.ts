@@ -58,7 +58,7 @@ describeWith('bash')('a backup with non-default limits', () => {
   });
   afterAll(() => host.close());
 
-  describe('restored with default value and lower key limits', () => {
+  describe('a cluster restored with the default value size limit and a lower key size limit', () => {
     let cluster: HostCluster;
     beforeAll(async () => {
       cluster = await restored('lower', '', '--max-key-bytes 32');
@@ -96,7 +96,7 @@ describeWith('bash')('a backup with non-default limits', () => {
     });
   });
 
-  it('applies the idempotency limits that the restore is given', async () => {
+  it('is restored with the idempotency limits that are passed to the restore', async () => {
     const cluster = await restored('forgetful', `--idempotency-ttl ${shortIdempotencyMs}ms`, '');
     await increment(cluster);
     expect((await cluster.request('GET', '/v1/kv/counter')).bytes.toString()).toBe('2');
@@ -110,7 +110,7 @@ describeWith('bash')('a backup with non-default limits', () => {
     expect(report).toMatchObject({ keys: Object.keys(contents).length });
   });
 
-  it('is restored into the running cluster, and undone from the log archive', async () => {
+  it('can be restored into the running cluster, and a change can be undone from the log archive', async () => {
     await source.delete(...Object.keys(contents));
     await host.run(`npx kvorum restore '' --from /backups`);
     expect(await source.contents()).toEqual(contents);

@@ -54,7 +54,7 @@ async function makePartial(): Promise<void> {
   await target.put(`${newest.directory}/manifest.json`, encodeManifest(manifest));
 }
 
-it('restores a partial backup by name, with its missing partitions empty and writable', async () => {
+it('a partial backup can be restored by name, and its missing partitions are empty and writable', async () => {
   await makePartial();
   const program = path.resolve(import.meta.dirname, '../../../cli/local/restore.js');
   const restore = async (dataDir: string) => {
@@ -81,7 +81,7 @@ it('restores a partial backup by name, with its missing partitions empty and wri
   }
 }, 240_000);
 
-it('fails verification for a partial backup only if it is selected', async () => {
+it('`verify` fails for a partial backup only if that backup is selected', async () => {
   await makePartial();
   const partial = [expect.stringContaining('is partial')];
   expect(await verify({ all: true })).toMatchObject({ problems: [], warnings: partial });
@@ -89,7 +89,7 @@ it('fails verification for a partial backup only if it is selected', async () =>
     expect((await verify({ all, backup: newest.manifest.id })).problems).toEqual(partial);
 });
 
-it('warns about a partial backup that is newer than the latest recovery point', async () => {
+it('a warning is printed for a partial backup that is newer than the latest recovery point', async () => {
   const id = formatBackupId(formatTimestamp(lastRestorePoint.wallMs + 300_000));
   const times = {
     begunAtMs: lastRestorePoint.wallMs + 300_000,
@@ -111,13 +111,13 @@ it('warns about a partial backup that is newer than the latest recovery point', 
   expect(await warningsOf({ at: lastRestorePoint.wallMs })).not.toContain('partial');
 });
 
-it("skips another program's manifest in a directory named backups", async () => {
+it('a manifest of another program in a directory named "backups" is skipped', async () => {
   await target.put('other/backups/monday/manifest.json', Buffer.from('{"version":1}'));
   const warnings = [expect.stringContaining('skipped other/backups/monday')];
   expect(await verify({})).toMatchObject({ problems: [], warnings });
 });
 
-it('explains restore points that have no base backup yet, and suggests a point that can be restored', async () => {
+it('the error for restore points that have no base backup yet explains this and suggests a point that can be restored', async () => {
   const last = await readRestorePoint(target, lastRestorePoint);
   const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
   const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [
@@ -153,11 +153,11 @@ async function verifyWhileDeleting(deleted: RestorePointFile[]): Promise<string[
   return (await verify({ all: true })).problems;
 }
 
-it('does not report restore points as lost when retention deletes them during the verification', async () => {
+it('`verify` does not report restore points as lost when retention deletes them during the verification', async () => {
   expect(await verifyWhileDeleting(marks.slice(0, 5))).toEqual([]);
 });
 
-it('reports any other restore point that disappears during the verification', async () => {
+it('`verify` reports a restore point that disappears during the verification for a reason other than retention', async () => {
   const deleted = [...marks.slice(0, 2), ...marks.slice(5, 6)];
   expect(await verifyWhileDeleting(deleted)).toContainEqual(expect.stringContaining('is missing'));
 });

@@ -83,7 +83,7 @@ async function rowsIn(place: string): Promise<Map<number, string>> {
   return rows;
 }
 
-it('captures a consistent point in time, with all earlier writes and no later ones', async () => {
+it('a backup captures a consistent point in time, with all earlier writes and no later ones', async () => {
   const writer = new Writer();
   const writing = writer.run();
   while (writer.written < 200) await new Promise((resolve) => setTimeout(resolve, 20));
@@ -112,7 +112,7 @@ it('captures a consistent point in time, with all earlier writes and no later on
   expect(await kvorum('verify', place)).toMatchObject({ code: 1 });
 });
 
-it('completes when a worker is killed, and rejects a directory that the requester cannot write to', async () => {
+it('a backup completes when a worker is killed, and rejects a directory that the requester cannot write to', async () => {
   const making = kvorum('backup', '--to', path.join(directory, 'two'), '--endpoint', cluster.workerUrl(0));
   process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
   expect(await making).toMatchObject({ code: 0 });
@@ -125,7 +125,7 @@ it('completes when a worker is killed, and rejects a directory that the requeste
   expect(await readdir('/etc')).not.toContain('local');
 });
 
-it('restores deleted keys without overwriting later writes', async () => {
+it('restoring keys from a backup recovers deleted keys without overwriting later writes', async () => {
   const url = cluster.workerUrl(0);
   const count = async () => {
     const reply = await fetch(`${url}/v1/keys?prefix=row-1&count=true`);
@@ -151,7 +151,7 @@ it('restores deleted keys without overwriting later writes', async () => {
   });
 });
 
-it('does not revive a key that expired after the backup of an idle partition', async () => {
+it('restoring keys does not revive a key that expired after the backup of an idle partition', async () => {
   const url = `${cluster.workerUrl(0)}/v1/kv/session`;
   const secondsLeft = async () => {
     const { headers } = await fetch(`${url}?includeTtl=true`, { method: 'HEAD' });

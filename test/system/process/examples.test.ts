@@ -85,7 +85,7 @@ async function killPrimaryOf(key: string): Promise<void> {
 
 const textOf = async (url: string, init?: RequestInit) => (await fetch(url, init)).text();
 
-it('session-store: a session survives a failover, works on any server, and is not rewritten by reads', async () => {
+it('example session-store: a session survives a failover, works on any server, and is not rewritten by reads', async () => {
   const [one = '', other = ''] = await servers('session-store');
   const login = await fetch(`${one}/login/ada`, { method: 'POST' });
   // The session is stored before the response completes.
@@ -122,7 +122,7 @@ itWith('bash', 'curl')(
   },
 );
 
-it('feature-flags: a change reaches all servers, and flags stay readable during a failover', async () => {
+it('example feature-flags: a change reaches all servers, and flags stay readable during a failover', async () => {
   const places = await servers('feature-flags');
   const shown = () => Promise.all(places.map((place) => textOf(`${place}/ada`)));
   const becomes = (text: string) =>
@@ -137,7 +137,7 @@ it('feature-flags: a change reaches all servers, and flags stay readable during 
   await becomes('light\n');
 });
 
-it('rate-limit: the limit is exact during a failover', async () => {
+it('example rate-limit: the limit is exact during a failover', async () => {
   const places = await servers('rate-limit');
   const killed = killPrimaryOf('requests/ada');
   const requested = Array.from({ length: 150 }, (_, at) => fetch(`${places[at % 2] ?? ''}/ada`));
@@ -147,7 +147,7 @@ it('rate-limit: the limit is exact during a failover', async () => {
   expect(statuses.filter((status) => status === 429)).toHaveLength(50);
 });
 
-it('leader-election: there is one leader at a time, and another takes over when it exits', async () => {
+it('example leader-election: there is one leader at a time, and another takes over when it exits', async () => {
   const copies = [1, 2, 3].map(() => example('leader-election'));
   const reports = () => copies.flatMap((copy) => copy.lines('report').map(Number));
   const untilReport = (number: number) =>
@@ -174,7 +174,7 @@ it('leader-election: there is one leader at a time, and another takes over when 
   expect(new Set(all).size).toBe(all.length);
 });
 
-it('job-queue: no job is lost when a worker and a consumer are killed', async () => {
+it('example job-queue: no job is lost when a worker and a consumer are killed', async () => {
   const mails = Array.from({ length: 60 }, (_, number) => `mail ${number}`);
   const [first, second] = [example('job-queue'), example('job-queue')];
   const appending = example('job-queue', ...mails);
@@ -204,7 +204,7 @@ interface Container {
   startupProbe?: { exec: { command: string[] } };
 }
 
-it('config-reload: the files of a pod stay in sync with the keys', async () => {
+it('example config-reload: the files of a pod stay in sync with the keys', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-pod-'));
   try {
     const text = readFileSync(path.join(root, 'client/examples/config-reload/pod.yaml'), 'utf8');
@@ -233,7 +233,7 @@ it('config-reload: the files of a pod stay in sync with the keys', async () => {
   }
 });
 
-it('the README lists every example', () => {
+it('the README of the examples lists every example', () => {
   const page = readFileSync(path.join(root, 'client/examples/README.md'), 'utf8');
   const names = readdirSync(path.join(root, 'client/examples')).filter((name) => name.endsWith('.ts'));
   expect(names.length).toBeGreaterThan(4);

@@ -10,7 +10,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('ignores SIGHUP when it is not attached to a terminal', async () => {
+it('a cluster ignores SIGHUP when it is not attached to a terminal', async () => {
   cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
   const pids = await cluster.processes();
   expect(pids).toHaveLength(5);

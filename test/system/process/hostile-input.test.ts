@@ -92,7 +92,7 @@ it.each<[string, unknown]>([
   expect(await failedMutations(body, (text) => check('POST', path, text))).toEqual([]);
 });
 
-it('POST /v1/backups on the controller with every mutation of its body', async () => {
+it('the controller handles every mutation of the body of POST /v1/backups', async () => {
   const body = { folder: cluster.directory, proof: 'a'.repeat(32) };
   const post = (text: string) =>
     check('POST', '/v1/backups', text, { 'Content-Type': 'application/json' }, cluster.controller);
@@ -184,7 +184,7 @@ it.each(['prefix=', 'key={t}a'])('a watch of %s with every field of its cursor r
   expect(await failures(cursors, (text) => poll(`${prefix}.${text}`))).toEqual([]);
 });
 
-it('rejects a transaction whose appends and reads together exceed the rows of a result', async () => {
+it('a transaction is rejected if its enqueues and reads together exceed the row limit of a result', async () => {
   const post = (reads: number) => {
     const body = { do: [{ op: 'enqueue', key: '{t}q/', value: 'v' }], read: Array(reads).fill('{t}none') };
     return check('POST', '/v1/txn', JSON.stringify(body));

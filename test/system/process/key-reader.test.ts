@@ -32,7 +32,7 @@ function workDirectoryEmptied(): Promise<boolean> {
   );
 }
 
-it('returns the keys of every partition', async () => {
+it('the backup reader process returns the keys of every partition', async () => {
   const { partitions } = await reader.begin(task);
   const keys: string[] = [];
   let done = 0;
@@ -45,7 +45,7 @@ it('returns the keys of every partition', async () => {
   expect(keys.filter((key) => (recorded.backup[key] ?? null) === null)).toEqual([]);
 });
 
-it('fails a pending request and deletes its temporary files when it is stopped', async () => {
+it('the backup reader process fails a pending request and deletes its temporary files when it is stopped', async () => {
   await reader.begin(task);
   expect(readdirSync(workDirectory)).toHaveLength(1);
   const pending = reader.next();
@@ -54,7 +54,7 @@ it('fails a pending request and deletes its temporary files when it is stopped',
   expect(await workDirectoryEmptied()).toBe(true);
 });
 
-it('reports a permanent failure if the target does not exist', async () => {
+it('the backup reader process reports a permanent failure if the backup target does not exist', async () => {
   const failure = { name: 'KeyReaderError', isTransient: false };
   await expect(reader.begin({ ...task, target: path.join(target, 'absent') })).rejects.toMatchObject(failure);
 });

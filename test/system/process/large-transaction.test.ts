@@ -26,7 +26,7 @@ async function statusAfter(transient: number[], ...request: Parameters<typeof st
   }
 }
 
-it('rejects conditions on more than 128 MiB of stored values', async () => {
+it('a transaction is rejected if its conditions refer to more than 128 MiB of stored values', async () => {
   const value = 'v'.repeat(1024 * 1024);
   const keys = Array.from({ length: 129 }, (_, index) => `{t}${index}`);
   const busy = [429, 503, 504];

@@ -19,7 +19,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('hands over its primaries while its files are locked, and recovers without a restart', async () => {
+it('a worker hands over its primaries while its database files are locked, and recovers without a restart', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '16', '--no-restart']);
   cluster = running;
   const pids = await running.pids();

@@ -17,7 +17,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('grows from one replica to three under load, and reports its fault tolerance accurately', async () => {
+it('a cluster grows from one replica to three under load, and reports its fault tolerance accurately', async () => {
   const running = await ProcessCluster.start(['--workers', '1', '--partitions', '64']);
   cluster = running;
   const { message, partitions } = await running.status();

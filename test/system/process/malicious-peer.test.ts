@@ -14,7 +14,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('rejects destructive messages from a non-member that has the cluster key', async () => {
+it('a worker rejects destructive messages from a non-member that has the cluster key', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
   cluster = running;
   const keys = Array.from({ length: 40 }, (_, index) => `/v1/kv/precious-${index}`);

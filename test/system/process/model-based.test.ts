@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 it(
-  'every request behaves as in the reference model',
+  'random HTTP requests have the same outcomes on a real cluster as in the reference model',
   async () => {
     const workerUrls = [0, 1, 2].map((index) => cluster.workerUrl(index));
     const seen = new Set<string>();

@@ -83,7 +83,7 @@ afterAll(async () => {
 });
 
 describeWith('prometheus', 'small disks')('a healthy cluster under load', () => {
-  it('has all targets scraped, with well-formed metrics', async () => {
+  it('has all its Prometheus targets scraped, with well-formed metrics', async () => {
     await eventually('all targets are up', async () => {
       const up = await prometheus.query('up == 1');
       return up.length === workers + 1 || undefined;
@@ -115,7 +115,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     await allHaveNumbers([...series].map((expr) => ({ place: expr, expr })));
   });
 
-  it('evaluates every rule and every annotation', async () => {
+  it('lets Prometheus evaluate every alerting rule and annotation', async () => {
     for (const { annotations } of shown) {
       for (const { expr } of annotations.list)
         expect(await prometheus.query(inThisCluster(expr))).toEqual([]);

@@ -25,7 +25,7 @@ function writeOldRing(directory: string): void {
   writeFileSync(path.join(directory, 'ring.json'), JSON.stringify(document));
 }
 
-it('a worker exits and leaves its databases and their WAL files unchanged', async () => {
+it('a worker that finds an obsolete data format exits and leaves its databases and their WAL files unchanged', async () => {
   const directory = processes.of('worker-1');
   await createOldStore(directory, killedStore);
   const before = directoryDigests(directory);
@@ -36,7 +36,7 @@ it('a worker exits and leaves its databases and their WAL files unchanged', asyn
   expect(directoryDigests(directory)).toEqual(before);
 });
 
-it('a controller reports the upgrade path and does not replace the persisted ring', async () => {
+it('a controller that finds an obsolete data format reports how to upgrade and does not replace the persisted ring', async () => {
   const directory = processes.of('controller');
   writeOldRing(directory);
   const before = directoryDigests(directory);
@@ -47,7 +47,7 @@ it('a controller reports the upgrade path and does not replace the persisted rin
   expect(directoryDigests(directory)).toMatchObject(before);
 });
 
-it('the launcher exits and leaves the whole data directory unchanged', async () => {
+it('a launcher that finds an obsolete data format exits and leaves the whole data directory unchanged', async () => {
   const directory = processes.of('data');
   writeOldRing(path.join(directory, 'controller'));
   await createOldStore(path.join(directory, 'worker-1'), killedStore);

@@ -73,7 +73,7 @@ async function hasBase(): Promise<void> {
   await eventually('a base backup', check, withinMs);
 }
 
-it('archives the log at the priority of the worker', async () => {
+it('log archiving runs at the same CPU priority as the worker', async () => {
   await hasBase();
   const pid = (await cluster.status()).workers[0]?.pid ?? 0;
   const children = (await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')).trim().split(' ');
@@ -85,7 +85,7 @@ it('archives the log at the priority of the worker', async () => {
   expect(priorities).toEqual([getPriority(pid)]);
 });
 
-it('includes every acknowledged write in a final restore point on Ctrl-C', async () => {
+it('on Ctrl-C, a cluster writes a final restore point that includes every acknowledged write', async () => {
   await hasBase();
   await cluster.interrupt();
   // No periodic restore point follows the one at the start.
@@ -105,7 +105,7 @@ it('includes every acknowledged write in a final restore point on Ctrl-C', async
   expect(await restoredKeys()).toEqual(expect.arrayContaining(acknowledged));
 });
 
-it('takes a new base backup when the target is emptied', async () => {
+it('a cluster takes a new base backup when the backup target is emptied', async () => {
   await cluster.launch(optionsFor('1s'));
   expect(await put('before-loss')).toBe(true);
   await becomesRestorable('before-loss');
@@ -114,7 +114,7 @@ it('takes a new base backup when the target is emptied', async () => {
   await becomesRestorable('before-loss', 'after-loss');
 });
 
-it('takes a new base backup when only the manifests are deleted', async () => {
+it('a cluster takes a new base backup when only the backup manifests are deleted', async () => {
   await hasBase();
   for (const name of await readdir(target, { recursive: true }))
     if (name.endsWith('manifest.json')) await rm(path.join(target, name));
@@ -122,7 +122,7 @@ it('takes a new base backup when only the manifests are deleted', async () => {
   await becomesRestorable('before-loss', 'after-deletion');
 });
 
-it('needs only the new private key after the recipients change', async () => {
+it('a restore needs only the new private key after the encryption recipients change', async () => {
   for (const key of ['first-key', 'second-key']) {
     const { recipient, identity } = await generateAgeKeyPair();
     await cluster.interrupt();

@@ -47,7 +47,7 @@ function typed(program: string, ...args: string[]) {
   return spawnSync(program, args, { cwd: home, env, encoding: 'utf8' });
 }
 
-it('a dry run reports what it skipped and what it would publish', () => {
+it('a dry run of the release reports what it skipped and what it would publish', () => {
   for (const processor of ['amd64', 'arm64'])
     expect(output).toContain(`\n  image for ${processor}: skipped, neither docker nor podman is available\n`);
   expect(output).toMatch(/^ {2}docker buildx build --platform linux\/amd64,linux\/arm64 .* --push /m);
@@ -55,7 +55,7 @@ it('a dry run reports what it skipped and what it would publish', () => {
   expect(existsSync(path.join(built, 'NOTES.md'))).toBe(true);
 });
 
-it('the checksums match the files', () => {
+it('the checksums of a release match its files', () => {
   const { status, stdout } = spawnSync('sha256sum', ['--check', 'SHA256SUMS'], {
     cwd: built,
     encoding: 'utf8',

@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.stop());
 
-it('serves acknowledged writes and accepts new ones after a primary is killed', async () => {
+it('a cluster serves acknowledged writes and accepts new ones after a primary is killed', async () => {
   const { workers } = await cluster.status();
   const kv = connect(
     workers.map(({ url }) => url),

@@ -84,7 +84,7 @@ async function injectFaults(history: History, workers: string[], endsAt: number)
 }
 
 it(
-  'passes all checkers under repeated kills and a rolling restart',
+  'a cluster passes all consistency checks under repeated process kills and a rolling restart',
   async () => {
     const { workers } = await cluster.status();
     const network = { endpoints: workers.map(({ url }) => url), fetch: runtimeFetch };

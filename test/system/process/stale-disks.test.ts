@@ -34,7 +34,7 @@ async function readAll(worker: number): Promise<string[]> {
   return Promise.all(keys.map(async (key) => (await running.request(worker, key))[1]));
 }
 
-it('loses no data when a volume is rolled back while the only other up-to-date replica is down', async () => {
+it('a cluster loses no data when a volume is rolled back while the only other up-to-date replica is down', async () => {
   await fill(1, 'before the snapshot');
   running.snapshot('worker-2', 'snapshot');
   await running.kill('worker-3');
@@ -60,7 +60,7 @@ it('loses no data when a volume is rolled back while the only other up-to-date r
   expect(readdirSync(running.of('worker-2')).some((name) => name.includes('disowned'))).toBe(true);
 });
 
-it('keeps serving when a worker gets a volume from an earlier cluster of the same name', async () => {
+it('a cluster keeps serving when a worker gets a volume from an earlier cluster of the same name', async () => {
   const all = ['controller', 'worker-1', 'worker-2', 'worker-3'];
   await fill(1, 'of the earlier cluster');
   for (const name of all) await running.kill(name);
@@ -79,7 +79,7 @@ it('keeps serving when a worker gets a volume from an earlier cluster of the sam
   expect(await readAll(3)).toEqual(keys.map(() => 'of the new cluster'));
 });
 
-it('recovers automatically from the loss of the persisted ring and one worker’s data directory', async () => {
+it('a cluster recovers automatically from the loss of the persisted ring configuration and one worker’s data directory', async () => {
   await fill(1, 'before the loss');
   for (const name of ['controller', 'worker-2']) {
     await running.kill(name);

@@ -28,7 +28,7 @@ afterAll(() => cluster.stop());
 
 const ca = () => path.join(cluster.directory, 'tls/ca.crt');
 
-it('keeps its primaries and serves reads during a burst of TLS handshakes', async () => {
+it('a cluster keeps its primaries and serves reads during a burst of TLS handshakes', async () => {
   const key = await keyOf('worker-1');
   await kv.put(key, 'read all the time');
   const over = new AbortController();

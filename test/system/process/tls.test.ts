@@ -31,7 +31,7 @@ function run(args: string[], environment: Record<string, string>) {
   return spawnSync(process.execPath, args, { env, encoding: 'utf8' });
 }
 
-it('serves the CLI and clients that trust its CA, and rejects plaintext', async () => {
+it('a cluster with TLS serves the CLI and clients that trust its CA, and rejects plaintext', async () => {
   const command = path.join(dist, 'cli/main.js');
   expect(run([command, 'put', 'greeting', 'hello'], { KVORUM_CA: ca }).status).toBe(0);
   expect(run([command, '--ca', ca, 'get', 'greeting'], {}).stdout).toBe('hello');
@@ -44,7 +44,7 @@ it('serves the CLI and clients that trust its CA, and rejects plaintext', async 
   expect((await fetch(`${cluster.workerUrl(0)}/v1/kv/greeting`)).status).toBe(403);
 });
 
-it('explains key placement and reports HTTPS worker URLs', async () => {
+it('a cluster with TLS explains key placement and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
       const seen = (await (await request(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;
@@ -54,7 +54,7 @@ it('explains key placement and reports HTTPS worker URLs', async () => {
   expect(workers.map((worker) => worker.url)).toEqual([0, 1, 2].map(url));
 });
 
-it('keeps serving after a certificate is rejected, and reports it until it is corrected', async () => {
+it('a cluster keeps serving after it rejects a new certificate, and reports the problem until it is corrected', async () => {
   const keyFile = path.join(cluster.directory, 'tls/tls.key');
   const key = readFileSync(keyFile);
   const reported = async () =>

@@ -67,7 +67,7 @@ async function put(index: number, key: string, traceparent: string): Promise<voi
   expect(reply.ok).toBe(true);
 }
 
-it('records a write as one trace from the client through the coordinator to the primary and its quorum', async () => {
+it('tracing records a write as one trace from the client through the coordinator to the primary and its quorum', async () => {
   const { primary } = await cluster.explain('traced');
   const other = [0, 1, 2, 3].find((index) => `worker-${index + 1}` !== primary) ?? 0;
   await put(other, 'traced', `00-${traceId}-${clientSpan}-01`);
@@ -103,7 +103,7 @@ it('records a write as one trace from the client through the coordinator to the 
   expect(outcome?.value.stringValue).toBe('applied');
 });
 
-it('exports no unsampled trace, and starts a new trace for a malformed header', async () => {
+it('tracing exports no unsampled trace, and starts a new trace for a malformed header', async () => {
   const unsampled = '11111111111111111111111111111111';
   await put(0, 'quiet', `00-${unsampled}-${clientSpan}-00`);
   const before = new Set(spans.map((span) => span.traceId));

@@ -29,7 +29,7 @@ async function acceptsAuthenticatedPeer(running: ProcessCluster): Promise<boolea
   return hasResponded;
 }
 
-it('ignores all peer messages from a client without the cluster key', async () => {
+it('a worker ignores all peer messages from a client without the cluster key', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
   cluster = running;
   const url = `${running.workerUrl(0)}/v1/kv/precious`;

@@ -118,7 +118,7 @@ describe('resource budgets', () => {
     expect(Math.min(...found)).toBeLessThan(budget.idleWakesPerSecond);
   });
 
-  it('a write costs one entry per replica and stays within the sync, network and CPU budgets', async () => {
+  it('a write costs one log entry per replica and stays within the fsync, network and CPU budgets', async () => {
     await write(warmUpWrites, 1);
     // Lets the third replica catch up.
     await sleep(2_000);

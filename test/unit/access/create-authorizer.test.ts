@@ -28,7 +28,7 @@ function started(
   return createAuthorizer(settings, { keys: null, policyFile: kept, tls: { mode: 'none' }, ...around });
 }
 
-it('allows all clients without a stored policy, unless configured to wait for one', () => {
+it('a worker without a stored access policy allows all clients, unless it is configured to wait for a policy', () => {
   expect([started(false).isOpen, started(true).isPolicyMissing]).toEqual([true, true]);
 });
 

@@ -18,7 +18,7 @@ beforeAll(async () => {
 const encoded = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
 const verified = (token: string) => tokens.verify(token, now);
 
-it('returns the identity and expiry time of a valid token', async () => {
+it('JWT verification returns the identity and expiry time of a valid token', async () => {
   const signed = await verified(await tokenIssuer.token('shop/cart', { exp: seconds + 60 }));
   expect(signed).toMatchObject({
     issuer: tokenIssuer.issuer,
@@ -121,7 +121,7 @@ describe('a token with fields of the wrong type', () => {
   });
 });
 
-describe('a subject', () => {
+describe('the subject of an access rule', () => {
   const meant = async (namespace: string, name: string) => {
     const signed = await verified(await tokenIssuer.token('shop/cart'));
     return matchesSubject({ serviceAccount: { namespace, name } }, { signed });

@@ -12,7 +12,7 @@ function overlap(one: string, other: string): boolean {
   return one === other || covers(one, other) || covers(other, one);
 }
 
-it('keeps namespaces apart under every accepted pattern, also under two with the same prefix', () => {
+it('no accepted key pattern, nor a pair with the same prefix, gives two namespaces access to the same key', () => {
   const suffixes = pieces.flatMap((a) => pieces.flatMap((b) => [a + b, `${a}${b}*`]));
   const accepted = suffixes
     .map((suffix) => namespacePlaceholder + suffix)

@@ -22,7 +22,7 @@ describe('permissions', () => {
     expect(other.filter((key) => mayRead(rights, key))).toEqual([]);
   });
 
-  it('for a range require all of it to be covered, by any combination of rules', () => {
+  it('for a key range require the whole range to be covered, by any combination of rules', () => {
     const rights = rightsOf('a*', 'b*', 'd/*');
     expect(['a', 'ab', 'b', 'd/', 'd/x'].filter((prefix) => !mayList(rights, prefix))).toEqual([]);
     expect(['', 'c', 'd'].filter((prefix) => mayList(rights, prefix))).toEqual([]);

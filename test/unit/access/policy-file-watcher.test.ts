@@ -86,7 +86,7 @@ it.each<[string, string | (() => void), string[], string]>([
   expect(await after(admin + app)).toEqual([['admin', 'app'], '']);
 });
 
-it('does not restore a revoked document when the file becomes invalid', async () => {
+it('the policy file watcher does not reinstate a revoked grant when the file becomes invalid', async () => {
   await after(admin);
   expect(await after('kind: [')).toEqual([['admin'], expect.stringContaining('Flow sequence')]);
 });

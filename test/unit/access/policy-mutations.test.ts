@@ -64,8 +64,8 @@ function compiled(spec: unknown, issuers: readonly TokenIssuer[]): string {
   return compileAccessPolicy(entry, parseAccessObjects([object]), issuers);
 }
 
-describe('an access policy is accepted or rejected with a validation error', () => {
-  it('as a file', async () => {
+describe('a randomly mutated access policy is either accepted or rejected with a validation error', () => {
+  it('when it is read from a file', async () => {
     const spec = { cluster: 'kv', subjects: [tokenSubject], rules, limits };
     const document = {
       apiVersion: 'kvorum.dev/v1alpha1',
@@ -80,7 +80,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
     expect(parseDocuments(`${'['.repeat(10_000)}${']'.repeat(10_000)}`).rejected).toHaveLength(1);
   });
 
-  it('as a KvorumAccess, and workers understand whatever the operator accepts', async () => {
+  it('when it is a KvorumAccess object, and workers can parse whatever the operator accepts', async () => {
     const spec = { cluster: 'kv', subjects, rules, limits };
     const check = (text: string) => {
       const { rules: policy, skipped: leftOut } = parsePolicy(
@@ -93,7 +93,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
     expect(await failedMutations(spec, check)).toEqual([]);
   });
 
-  it('in its compiled form', async () => {
+  it('when it is in its compiled form', async () => {
     const policy = JSON.parse(compiled({ subjects, rules, limits }, [tokenIssuer.known])) as object;
     const document = { ...policy, audit: 'all', rejected: 'x' };
     const check = async (text: string) => {
@@ -110,7 +110,7 @@ describe('an access policy is accepted or rejected with a validation error', () 
   });
 });
 
-describe('the documents of a token issuer', () => {
+describe('the discovery and key set documents of a token issuer', () => {
   const discovery = { issuer, jwks_uri: `${issuer}/keys` };
   const validationErrors =
     /not its OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not valid JSON|not a string/;
@@ -139,7 +139,7 @@ describe('the documents of a token issuer', () => {
     return authenticated(parsePolicy(compiled({ subjects, rules }, issuers)).rules);
   }
 
-  it('are accepted or rejected with a validation error', async () => {
+  it('are either accepted or rejected with a validation error, however they are mutated', async () => {
     const keySet = { keys: [tokenIssuer.publicKey] };
     expect(await check(discovery, keySet)).toBe(2);
     expect(await failedMutations(discovery, (text) => check(JSON.parse(text), keySet))).toEqual([]);

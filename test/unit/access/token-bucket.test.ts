@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { ClientRateLimiter } from '../../../node/rest/auth/token-bucket.js';
 
-it('limits each worker to its share, and blocks until an overdraft is repaid', () => {
+it('the rate limiter gives each worker its share of the limit, and blocks until excess usage is paid back', () => {
   let now = 0;
   const allowance = new ClientRateLimiter(
     { requestsPerSecond: 8, bytesPerSecond: 4_000 },
@@ -28,7 +28,7 @@ it('limits each worker to its share, and blocks until an overdraft is repaid', (
   expect(request(0)).toBe(true);
 });
 
-it('never throttles without a configured limit', () => {
+it('the rate limiter never throttles without a configured limit', () => {
   const allowance = new ClientRateLimiter(
     { requestsPerSecond: Infinity, bytesPerSecond: Infinity },
     () => 3,
@@ -38,7 +38,7 @@ it('never throttles without a configured limit', () => {
   expect(allowance.isExhausted).toBe(false);
 });
 
-it('reduces the share of each worker when workers are added', () => {
+it('the rate limiter reduces the share of each worker when workers are added', () => {
   let [now, workers] = [0, 0];
   const limits = { requestsPerSecond: 8, bytesPerSecond: Infinity };
   const allowance = new ClientRateLimiter(

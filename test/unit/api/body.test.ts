@@ -38,7 +38,7 @@ const chunked = (text: string, sizes: number[] = [], lengthMax = 1_000) => {
   };
 };
 
-describe('a body of known length', () => {
+describe('an HTTP request body of known length', () => {
   it('consumes exactly its length, in pieces of any size', () => {
     const pieces = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 20 });
     fc.assert(

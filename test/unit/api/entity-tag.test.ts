@@ -32,7 +32,7 @@ describe('versions', () => {
   });
 });
 
-describe('preconditions', () => {
+describe('HTTP preconditions', () => {
   it.each([
     ['*', null],
     ['"1-2"', [[1, 2]]],

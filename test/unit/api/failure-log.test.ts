@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { FailureLog } from '../../../node/rest/request-id.js';
 
-it('logs at most ten failed requests per second, and counts the suppressed ones', () => {
+it('a worker logs at most ten failed requests per second, and counts the suppressed ones', () => {
   const reported: unknown[] = [];
   const clock = { time: 5_000, now: () => clock.time };
   const log = new FailureLog({ warn: (message, fields) => reported.push([message, fields]) }, clock);

@@ -7,7 +7,7 @@ async function* body(bytes: number): AsyncGenerator<Uint8Array> {
   await new Promise(() => undefined);
 }
 
-it('evicts a stalled import when all slots are taken, but none that is sending data', async () => {
+it('at the limit of concurrent imports, a stalled import is evicted, but never one that is sending data', async () => {
   let now = 0;
   const places = new ImportLimiter(() => now);
   const ends: Promise<unknown>[] = [];

@@ -5,7 +5,7 @@ import { parseKey, parseQuery, splitTarget } from '../../../node/rest/key-path.j
 
 const keyOf = (encoded: string) => parseKey(`/v1/kv/${encoded}`, 1_024).toString('utf8');
 
-describe('a key in a path', () => {
+describe('a key in a URL path', () => {
   it.each([
     ['a', 'a'],
     ['a/b/../c//d', 'a/b/../c//d'],
@@ -88,8 +88,8 @@ describe('a request target', () => {
   });
 });
 
-describe('a query', () => {
-  it('is decoded', () => {
+describe('a URL query string', () => {
+  it('is decoded into its parameters', () => {
     expect([...parseQuery('a=1+2%2B&&%62=%C3%A9&c', ['a', 'b', 'c'])]).toEqual([
       ['a', '1 2+'],
       ['b', 'é'],

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { KeyWait } from '../../../node/service/key-wait.js';
 
-it('does not start to wait after a revocation during the first read', () => {
+it('a blocking read does not start to wait if its permission is revoked during its first read', () => {
   const reads: ((result: { type: string }) => void)[] = [];
   const listeners: (() => void)[] = [];
   const results: string[] = [];

@@ -4,7 +4,7 @@ import { parseHead } from '../../../node/rest/server/parse-head.js';
 import { splitTarget } from '../../../node/rest/key-path.js';
 import { parseKeyCommand } from '../../../node/rest/routes/kv-request.js';
 
-it('reads and deletes keys that exceed the current length limit, but does not write them', () => {
+it('stored keys that exceed the current length limit can be read and deleted, but not written', () => {
   const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const call = (method: string) => {
     const lines = [`${method} /v1/kv/${'k'.repeat(900)} HTTP/1.1`, 'Host: x', 'Content-Length: 0'];
@@ -15,7 +15,7 @@ it('reads and deletes keys that exceed the current length limit, but does not wr
   expect(() => call('PUT')).toThrow('longer than 100 bytes');
 });
 
-it('renews and releases stored keys that exceed the limit, but does not increment them', () => {
+it('stored keys that exceed the current length limit can be renewed and released, but not incremented', () => {
   const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const post = (query: string) => {
     const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];

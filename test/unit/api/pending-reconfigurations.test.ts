@@ -5,7 +5,7 @@ import { expect, it } from '@jest/globals';
 import { PendingReconfigurations } from '../../../node/telemetry/status/status-providers.js';
 import { buildRing } from '../../support/ring-builder.js';
 
-it('measures from the first reconfiguration attempt until a new epoch is confirmed', () => {
+it('a reconfiguration is reported as pending from its first attempt until a new epoch is confirmed', () => {
   const attempts = new PendingReconfigurations();
   const ring = buildRing(7, 3, 'a');
   const show = (change: { epoch?: number; attempt?: number }, now: number) => {

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { StatusThrottle } from '../../../node/rest/routes/status-routes.js';
 
-it('pauses between status requests for as long as they take, and runs each once', async () => {
+it('the status throttle runs each request once, and then pauses for as long as the request took', async () => {
   let now = 0;
   const turns = new StatusThrottle(() => now);
   const ran: number[] = [];
@@ -23,7 +23,7 @@ it('pauses between status requests for as long as they take, and runs each once'
   expect(others).toBeGreaterThanOrEqual(2);
 });
 
-it('rejects status requests when the queue is full', () => {
+it('the status throttle rejects status requests when the queue is full', () => {
   const turns = new StatusThrottle(() => 0);
   const taken = Array.from({ length: 300 }, () => turns.take(() => undefined));
   expect(taken.filter(Boolean)).toHaveLength(257);

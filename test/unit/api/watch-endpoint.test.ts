@@ -8,7 +8,7 @@ import { Change } from '../../../node/cluster/watch/change.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-it('sends no keepalives to a client that is not reading, so that it times out', () => {
+it('a watch stream sends no keepalives to a client that is not reading, so that the connection times out', () => {
   jest.useFakeTimers();
   try {
     const sinks: WatchSink[] = [];

@@ -30,11 +30,11 @@ function compactedSeq(
   return worker.replica.log.durable.baseSeq;
 }
 
-it('compacts the entire log if nothing archives it', () => {
+it('log compaction removes the entire log if no backup or archiver is reading it', () => {
   expect(compactedSeq(() => undefined)).toBe(lastSeq);
 });
 
-it('retains the entries that the slowest reader has not read', () => {
+it('log compaction retains the entries that the slowest archiver has not read', () => {
   expect(compactedSeq((follow) => [7, 4].forEach((seq) => void follow(seq)))).toBe(4);
 });
 
@@ -46,6 +46,6 @@ it.each<[string, (feed: CommittedFeed) => void]>([
   expect(compactedSeq((follow) => release(follow(4)))).toBe(lastSeq);
 });
 
-it('ignores a stalled reader once the logs exceed the retention limit', () => {
+it('log compaction ignores a stalled archiver once the logs exceed the retention limit', () => {
   expect(compactedSeq((follow) => void follow(4), archiveRetentionBytesMax + 1)).toBe(lastSeq);
 });

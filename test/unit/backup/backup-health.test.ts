@@ -14,7 +14,7 @@ function ended(phase: BackupProgress['phase'], markMs: number, reason = ''): Bac
   return { phase, reason, markMs, endedAtMs: markMs, bytes: 7 } as BackupProgress;
 }
 
-it('tracks the state of daily backups through success, failure and delay', () => {
+it('the backup health status tracks the state of daily backups through success, failure and delay', () => {
   const measured = new BackupStats();
   const at = (days: number) => backupHealth({ backups: measured, log: noLog }, startMs + days * dayMs);
   expect(at(0)).toMatchObject({ state: 'none', message: 'Backups are disabled' });
@@ -50,7 +50,7 @@ it('tracks the state of daily backups through success, failure and delay', () =>
   expect(at(2.2).state).toBe('late');
 });
 
-it('reports the existing backups and the recovery window after a restart', () => {
+it('the backup health status reports the existing backups and the recovery window after a restart', () => {
   const measured = new BackupStats();
   measured.hasTarget = true;
   const summary = { outcome: 'good', markMs: startMs, bytes: 9 } as BackupSummary;
@@ -63,7 +63,7 @@ it('reports the existing backups and the recovery window after a restart', () =>
   });
 });
 
-it('reports what the target contains now, unless the listing predates the last backup', () => {
+it('the backup health status reflects the latest listing of the backup target, unless the listing predates the last backup', () => {
   const backups = new BackupStats();
   backups.hasTarget = true;
   const health = () => backupHealth({ backups, log: noLog }, startMs);
@@ -84,7 +84,7 @@ it('reports what the target contains now, unless the listing predates the last b
   expect(health()).toMatchObject({ state: 'unknown', lastSuccessAtMs: 0 });
 });
 
-it('is late when the latest restore point exceeds the objective', () => {
+it('the backup health status is overdue when the latest restore point is older than the recovery point objective', () => {
   const backups = new BackupStats();
   backups.recordBackup(ended('Completed', startMs));
   const log = Object.assign(new LogArchiveStats(), { latestPointMs: startMs, problem: 'AccessDenied.' });

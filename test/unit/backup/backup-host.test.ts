@@ -51,7 +51,7 @@ class PlannerFixture {
 }
 
 describe('partitions assigned to a worker for backup', () => {
-  it('are all reported as lost when the child process exits, including those not yet started', () => {
+  it('are all reported as abandoned when the backup process exits, including those not yet started', () => {
     const fixture = new PlannerFixture();
     fixture.archive('r', [0, 1, 2]);
     fixture.children[0]?.report({ type: 'follow', partition: 0 });
@@ -60,7 +60,7 @@ describe('partitions assigned to a worker for backup', () => {
     fixture.end('r');
   });
 
-  it('get a new child process after the first one fails to start', () => {
+  it('get a new backup process after the first one fails to start', () => {
     const fixture = new PlannerFixture();
     fixture.archive('r', [0]);
     fixture.children[0]?.report({ type: 'failed', reason: 'no target' });

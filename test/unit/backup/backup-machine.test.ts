@@ -165,7 +165,7 @@ describe('a backup', () => {
     expect(good).toBeGreaterThan(100);
   });
 
-  it('succeeds while incomplete when manifest-after-files is disabled', () => {
+  it('wrongly succeeds while incomplete when the safety rule manifest-after-files is disabled', () => {
     const unhurried = new Scenario();
     expect(unhurried.toItsEnd(5)).toBe('Completed');
     expect(unhurried.target.fault(partitionCount)).toBe('');
@@ -183,7 +183,7 @@ describe('a backup', () => {
     expect(scenario.run.progress().reason).toContain('partition 3');
   });
 
-  it('survives a ten-minute outage of the target', () => {
+  it('survives a ten-minute outage of the backup target', () => {
     const scenario = new Scenario();
     scenario.withoutTarget(600_000);
     expect(scenario.run.progress()).toMatchObject({ phase: 'Running', archived: 0 });
@@ -192,7 +192,7 @@ describe('a backup', () => {
     expect(scenario.target.fault(partitionCount)).toBe('');
   });
 
-  it('fails if the target stays unreachable', () => {
+  it('fails if the backup target stays unreachable', () => {
     const scenario = new Scenario();
     scenario.withoutTarget(3_600_000);
     expect(scenario.run.progress()).toMatchObject({ phase: 'Failed' });

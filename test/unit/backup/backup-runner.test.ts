@@ -32,7 +32,7 @@ function start(keepMs: number) {
   return { backups, clock, input, measured, sent };
 }
 
-it('sends prune commands only to upgraded workers', () => {
+it('the controller sends commands to prune backups only to upgraded workers', () => {
   const { backups, input, sent } = start(1_000);
   const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.list(target, keep, () => undefined);
@@ -55,7 +55,7 @@ it.each([
   expect(measured.failure !== '').toBe(affects);
 });
 
-it('lists the target periodically if the log is not archived', () => {
+it('the controller lists the backup target periodically if log archiving is disabled', () => {
   const { backups, clock, sent } = start(0);
   backups.list(target, null, () => undefined);
   clock.advance(600_000);

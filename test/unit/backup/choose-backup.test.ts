@@ -79,7 +79,7 @@ function chosen(target: Record<string, StateDescription>, desired: Partial<Recov
   return 'refused' in point ? point.refused : `${point.backup.directory} at ${time(point.wallMs)}`;
 }
 
-describe('selection within one timeline', () => {
+describe('selecting a backup within one timeline', () => {
   const target = { 'shop/a': { backups: [10, 20], partial: [30], marks: [5, 15, 25] } };
 
   it.each([
@@ -97,7 +97,7 @@ describe('selection within one timeline', () => {
     expect(chosen(target, desired)).toContain(expected);
   });
 
-  it('rejects a backup of data format 1 with the upgrade path', () => {
+  it('rejects a backup in data format 1 and explains how to upgrade', () => {
     for (const desired of [{}, { backup: '10' }])
       expect(chosen({ 'shop/a': { backups: [10], dataFormat: 1 } }, desired)).toContain(
         'Restore it with release 0.2.0, run that release until the data format is 2, then upgrade.',
@@ -122,7 +122,7 @@ describe('selection within one timeline', () => {
   });
 });
 
-describe('selection among clusters', () => {
+describe('selecting a backup when several clusters share a backup target', () => {
   const target = { 'shop/a': { backups: [30] }, 'bank/b': { backups: [20, 30], unreadable: [40] } };
 
   it.each([
@@ -139,7 +139,7 @@ describe('selection among clusters', () => {
     expect(chosen(target, desired)).toContain(expected);
   });
 
-  it('counts a cluster whose manifests are all unreadable', () => {
+  it('still considers a cluster whose manifests are all unreadable', () => {
     expect(chosen({ 'shop/a': { backups: [10] }, 'bank/b': { unreadable: [5] } })).toContain('2 clusters');
   });
 
@@ -148,7 +148,7 @@ describe('selection among clusters', () => {
   });
 });
 
-describe('selection among timelines', () => {
+describe('selecting a backup among several timelines', () => {
   const production = { backups: [10], marks: [9, 15, 25, 40] };
 
   it.each([
@@ -170,7 +170,7 @@ describe('selection among timelines', () => {
     expect(chosen(target, { at: 15 })).toBe('shop/production/backups/10 at 15s');
   });
 
-  it('follows a restored cluster, also after an earlier fork', () => {
+  it('follows the timeline of a restored cluster, even after an earlier fork', () => {
     const target = {
       'shop/a': production,
       'shop/clone': { backups: [20] },

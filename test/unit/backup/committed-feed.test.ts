@@ -54,7 +54,7 @@ function fed(logs: BusyLogs, afterSeq: number) {
   return { feed, sent, bytes };
 }
 
-it('sends one message per turn, and does not read again before the next turn', () => {
+it('CommittedFeed sends one message per event loop iteration, and does not read again before the next', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent, bytes } = fed(logs, 10);
@@ -73,7 +73,7 @@ it('sends one message per turn, and does not read again before the next turn', (
   expect(logs.reads).toBe(4);
 });
 
-it('drops pending entries of a partition that was restarted from a new position', () => {
+it('CommittedFeed drops the pending entries of a partition that was restarted from a new log position', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent } = fed(logs, 10);
@@ -85,7 +85,7 @@ it('drops pending entries of a partition that was restarted from a new position'
   expect(sent).toEqual([[{ partition: 1, seqs: [11] }]]);
 });
 
-it('continues immediately while the backlog exceeds one message, without gaps', () => {
+it('CommittedFeed continues immediately while the backlog exceeds one message, without gaps', () => {
   const logs = new BusyLogs();
   const { feed, sent, bytes } = fed(logs, 0);
   feed.poll();

@@ -37,12 +37,12 @@ async function restored(onConflict: 'skip' | 'overwrite') {
   return { value: Buffer.from(store.rows.get('a')?.value ?? []).toString(), counts: rows.counts };
 }
 
-it('keeps a key written after the comparison, unless existing keys are to be replaced', async () => {
+it('a key restore keeps a key that a client wrote after it was compared with the backup, unless told to overwrite existing keys', async () => {
   expect(await restored('skip')).toMatchObject({ value: 'new', counts: { created: 0, skipped: 1 } });
   expect(await restored('overwrite')).toMatchObject({ value: 'old', counts: { replaced: 1 } });
 });
 
-it('overwrites the concurrent write when key-restore-is-conditional is disabled', async () => {
+it('a key restore overwrites a concurrent client write when the safety rule key-restore-is-conditional is disabled', async () => {
   disableRule('key-restore-is-conditional');
   expect(await restored('skip')).toMatchObject({ value: 'old' });
 });

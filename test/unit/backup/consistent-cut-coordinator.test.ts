@@ -77,7 +77,7 @@ describe('a consistent cut', () => {
     expect(fixture.sent.slice(before)).toMatchObject([{ requestId: 2, step: 'hold' }, { requestId: 2 }]);
   });
 
-  it('is invalid if the response to a duplicated request has a different position', () => {
+  it('is invalid if a primary responds to a duplicated request with a different log position', () => {
     const fixture = new PlannerFixture();
     fixture.answer('a', 'held', ofA);
     fixture.answer('b', 'held', ofB);
@@ -94,7 +94,7 @@ describe('a consistent cut', () => {
     expect(fixture.steps()).toEqual(['a resume', 'b resume']);
   });
 
-  it('eventually fails with a reason', () => {
+  it('fails with a reason if it repeatedly cannot be completed', () => {
     const fixture = new PlannerFixture();
     fixture.runId = '';
     fixture.restorePoints.begin(0);
@@ -136,7 +136,7 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
   return { outcome: coordinator.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };
 }
 
-describe('the write pause', () => {
+describe('the write pause for a consistent cut', () => {
   it.each([60, 300, 1_500])('grows to fit a round trip of %i ms', (roundTripMs) => {
     const { outcome, limits } = takeOverSlowLinks(roundTripMs);
     expect(outcome).toMatchObject({ positions: [...ofA, ...ofB] });
@@ -147,7 +147,7 @@ describe('the write pause', () => {
     expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([writePauseMs]));
   });
 
-  it('stays short for workers that predate longer pauses', () => {
+  it('stays short for workers of a release that does not support longer pauses', () => {
     expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([writePauseMs]));
   });
 });

@@ -21,7 +21,7 @@ class SetClock extends ManualTimers {
   }
 }
 
-it('continues the schedule of a single-host cluster after a clock correction', () => {
+it('the backup schedule of a single-host cluster continues after a clock correction', () => {
   const timers = new SetClock(startMs);
   let started = 0;
   const backups = {
@@ -37,7 +37,7 @@ it('continues the schedule of a single-host cluster after a clock correction', (
   expect(started).toBe(1);
 });
 
-it('continues a Kubernetes backup schedule after a clock correction, without duplicates', () => {
+it('a Kubernetes backup schedule continues after a clock correction, without duplicate backups', () => {
   const madeAt = (time: number) => ({ status: { lastScheduleTime: new Date(time).toISOString() } });
   const schedule = { cron: times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { throttleDelayMs } from '../../../node/backup/snapshot/cpu-throttle.js';
 
-it('throttles background work only under CPU contention', () => {
+it('background work is throttled only under CPU contention', () => {
   expect(throttleDelayMs(10, 10)).toBe(0);
   expect(throttleDelayMs(10, 9)).toBe(0);
   expect(throttleDelayMs(10, 5)).toBe(30);

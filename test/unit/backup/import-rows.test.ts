@@ -56,7 +56,7 @@ describe('restored keys', () => {
     expect(returned(partition, '').rows).toHaveLength(3);
   });
 
-  it('keep the remainder of a delay, but not a job claim', () => {
+  it('keep the remaining delivery delay of a job, but not a consumer’s claim on it', () => {
     const partition = new Partition();
     const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
     for (const [key, owner] of [
@@ -93,7 +93,7 @@ describe('restored keys', () => {
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'a', value: 'x' }]);
   });
 
-  it('are ordered with owners before their dependent keys', () => {
+  it('are ordered so that owner keys come before their dependent keys', () => {
     const partition = new Partition()
       .ending('{w7}:a', { owner: toKeyString(bytes('{w7}:é')) })
       .put(bytes('{w7}:é'), bytes('x'));

@@ -57,7 +57,7 @@ function start(parts: KeyBatch[], failure?: KeyReaderError) {
   return { store, tasks, over, reports, ends: () => ends };
 }
 
-it('writes absent keys and reports the outcome counts', async () => {
+it('a key restore writes absent keys and reports the number of keys per outcome', async () => {
   const rows = ['a', 'b'].map((key) => ({ key, value: '1' }));
   const { store, tasks, over, ends } = start([
     { rows, completedPartitions: 4, expired: 1 },
@@ -74,7 +74,7 @@ it('writes absent keys and reports the outcome counts', async () => {
   expect(tasks).toMatchObject([{ store: 'kv', atMs: 7, prefix: 'users/é', skipPartitions: 3 }]);
 });
 
-it('distinguishes transient from permanent failures', async () => {
+it('a key restore distinguishes transient from permanent failures', async () => {
   const away = start([], new KeyReaderError('the bucket is unreachable', true));
   host.handleCommand('c', order);
   expect(await away.over).toMatchObject({ state: 'waiting', reason: 'the bucket is unreachable', done: 3 });
@@ -83,7 +83,7 @@ it('distinguishes transient from permanent failures', async () => {
   expect(await wrong.over).toMatchObject({ state: 'failed', reason: 'there is no backup' });
 });
 
-it('stops when the controller disconnects', async () => {
+it('a key restore stops when the controller disconnects', async () => {
   const rows = [{ key: 'a', value: '1' }];
   const { store, ends, reports } = start(
     Array.from({ length: 50 }, () => ({ rows, completedPartitions: 4, expired: 0 })),

@@ -50,7 +50,7 @@ class PlannerFixture {
   }
 }
 
-it('stores buffered entries and reports them, with the existing files, to the next controller', () => {
+it('a worker stores its buffered log archive entries and reports them, with the existing files, to the next controller', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one');
   expect(fixture.last()).toEqual([
@@ -72,7 +72,7 @@ it('stores buffered entries and reports them, with the existing files, to the ne
   expect(child?.isOver).toBe(true);
 });
 
-it('discards buffered entries after accepted data loss, and replaces the child process', () => {
+it('a worker discards its buffered log archive entries after a confirmed data loss, and replaces the archiver process', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one');
   fixture.host.controllerDisconnected('first');
@@ -83,14 +83,14 @@ it('discards buffered entries after accepted data loss, and replaces the child p
   fixture.host.handleCommand('second', { type: 'end', run: 'two' });
 });
 
-it('reports a log that starts too late, so that other replicas are tried first', () => {
+it('a worker reports that its log starts too late for archiving, so that other replicas are tried first', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one', false);
   expect(fixture.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
   fixture.host.handleCommand('first', { type: 'end', run: 'one' });
 });
 
-it('reports its partitions as lost when the child process exits', () => {
+it('a worker reports that it no longer archives its partitions when the archiver process exits', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one');
   fixture.children[0]?.ended('SIGKILL');

@@ -107,7 +107,7 @@ class Scenario {
   }
 }
 
-it('starts a base backup only if the log archive has none', () => {
+it('the controller starts a base backup only if the log archive has none', () => {
   const scenario = new Scenario();
   scenario.advance(10);
   expect(scenario.logs.restorePoints).toEqual([]);
@@ -125,7 +125,7 @@ it('starts a base backup only if the log archive has none', () => {
   });
 });
 
-it('reports the recovery point lag, even while no restore point can be written', () => {
+it('log archiving reports the recovery point lag, even while no restore point can be written', () => {
   const scenario = new Scenario();
   expect(scenario.measured.lagMs(scenario.timers.wall())).toBe(0);
   scenario.withBase();
@@ -135,7 +135,7 @@ it('reports the recovery point lag, even while no restore point can be written',
   expect(scenario.measured.lagMs(scenario.timers.wall())).toBeGreaterThan(390_000);
 });
 
-it('recovers automatically after the target was unreachable for a day', () => {
+it('log archiving recovers automatically after the backup target was unreachable for a day', () => {
   const scenario = new Scenario();
   scenario.log.configure(spec);
   scenario.advance(10);
@@ -171,7 +171,7 @@ it('recovers automatically after the target was unreachable for a day', () => {
   expect(scenario.started).toBe(2);
 });
 
-it('leaves workers archiving when the controller stops, and stops them when it is disabled', () => {
+it('workers keep archiving the log when the controller stops, and stop when archiving is disabled', () => {
   const scenario = new Scenario();
   scenario.log.configure(spec);
   scenario.advance(10);
@@ -184,7 +184,7 @@ it('leaves workers archiving when the controller stops, and stops them when it i
   expect(scenario.measured.lagMs(scenario.timers.wall())).toBe(0);
 });
 
-it('keeps the latest restore point younger than the interval', () => {
+it('log archiving keeps the latest restore point younger than the configured interval', () => {
   const scenario = new Scenario().withBase();
   const ages = Array.from({ length: 2_000 }, (_, step) => {
     if (step % 20 === 0) scenario.logs.write((step / 20) % 4, 1);
@@ -194,7 +194,7 @@ it('keeps the latest restore point younger than the interval', () => {
   expect(Math.max(...ages)).toBeLessThan(spec.everyMs);
 });
 
-it('does not count restore points that have no base backup', () => {
+it('log archiving does not count restore points that have no base backup', () => {
   const scenario = new Scenario();
   scenario.log.configure(spec);
   scenario.advance(300);
@@ -202,7 +202,7 @@ it('does not count restore points that have no base backup', () => {
   expect(scenario.measured.missesObjective(scenario.timers.wall())).toBe(true);
 });
 
-it('reports a recovery window no longer than the log is retained', () => {
+it('the reported recovery window is no longer than the retention period of the log archive', () => {
   const scenario = new Scenario();
   scenario.log.configure({ ...spec, keepMs: 600_000 });
   scenario.advance(10);
@@ -211,7 +211,7 @@ it('reports a recovery window no longer than the log is retained', () => {
   expect(scenario.measured.fromMs).toBeGreaterThan(startMs + 2_900_000);
 });
 
-it('starts a new log range and takes a base backup when the target is emptied', () => {
+it('log archiving starts a new log range and takes a base backup when the backup target is emptied', () => {
   const scenario = new Scenario().withBase();
   const next = scenario.logs.restorePoints.splice(0).length + 1;
   scenario.stored.length = 0;
@@ -240,7 +240,7 @@ it.each(['missing', 'recipients'] as const)('takes one new base backup for the p
   expect(scenario.started).toBe(2);
 });
 
-it('takes backups at growing intervals while a partition has no primary, and one more afterwards', () => {
+it('log archiving takes base backups at growing intervals while a partition has no primary, and one more afterwards', () => {
   const scenario = new Scenario().withBase();
   scenario.logs.rejectsRestorePoint = 'partition 1 has no primary';
   const { length } = scenario.logs.restorePoints;
@@ -254,7 +254,7 @@ it('takes backups at growing intervals while a partition has no primary, and one
   expect(scenario.started).toBe(5);
 });
 
-it('moves a partition away from a replica that has fallen out of sync', () => {
+it('log archiving switches a partition to another replica when its source replica falls out of sync', () => {
   const scenario = new Scenario().withBase();
   // The worker stays connected, but makes no progress.
   scenario.workers.delete('d');
@@ -280,7 +280,7 @@ it.each([false, true])('writes a final restore point (all workers leaving: %s)',
   expect(scenario.logs.restorePoints.at(-1)?.partitions[2]?.[1]).toBe(15);
 });
 
-it('writes a restore point when a worker starts to shut down', () => {
+it('log archiving writes a restore point when a worker starts to shut down', () => {
   const scenario = new Scenario().withBase();
   const { length } = scenario.logs.restorePoints;
   Object.assign(scenario.input.workers.get('b') ?? {}, { leaving: true });
@@ -288,7 +288,7 @@ it('writes a restore point when a worker starts to shut down', () => {
   expect(scenario.logs.restorePoints).toHaveLength(length + 1);
 });
 
-it('stops waiting for a final restore point that cannot be written', async () => {
+it('log archiving stops waiting for a final restore point that cannot be written', async () => {
   const scenario = new Scenario().withBase();
   scenario.logs.rejectsRestorePoint = 'partition 1 has no primary';
   const notes: string[] = [];

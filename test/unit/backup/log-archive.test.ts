@@ -133,7 +133,7 @@ describe('the log archive', () => {
     );
   });
 
-  it('starts a new log range after accepted data loss or a rollback of the cluster', () => {
+  it('starts a new log range after a confirmed data loss or a rollback of the cluster', () => {
     const scenario = new Scenario();
     scenario.goOn(40);
     const { length } = scenario.logs.restorePoints;

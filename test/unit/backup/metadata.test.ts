@@ -90,23 +90,23 @@ describe.each([
     }
   }
 
-  it('is read with and without a checksum', () => {
+  it('backup metadata can be read with and without a checksum', () => {
     expect(original).toMatchObject({ ...document });
     expect(parse(JSON.stringify(document))).toEqual(document);
   });
 
-  it('keeps format 1 and has a standard CRC-32 of its compact JSON', () => {
+  it('backup metadata is written in format 1, with a standard CRC-32 of its compact JSON', () => {
     const { checksum, ...rest } = JSON.parse(textOf(encoded)) as Record<string, unknown>;
     const compact = JSON.stringify(rest).replace('\u00e4', '\\u00e4');
     expect([rest.format, checksum]).toEqual([1, `crc32:${crc32(compact).toString(16).padStart(8, '0')}`]);
   });
 
-  it('protects fields that this release does not know', () => {
+  it('the checksum of backup metadata also covers fields that this release does not know', () => {
     const text = textOf(encodeMetadata({ ...document, future: { count: 1 } }));
     expect([isRejected(text), isRejected(text.replace('"count":1', '"count":3'))]).toEqual([false, true]);
   });
 
-  it('rejects every truncation, and every bit flip that changes its meaning', () => {
+  it('backup metadata is rejected after any truncation, and after any bit flip that changes its meaning', () => {
     const accepted = new Set<string>();
     for (let at = 0; at < encoded.length; at += 1) {
       const flips = [0, 1, 2, 3, 4, 5, 6, 7].map((bit) => encoded.with(at, (encoded[at] ?? 0) ^ (1 << bit)));
@@ -116,12 +116,12 @@ describe.each([
     expect([...accepted]).toEqual([]);
   });
 
-  it('rejects every JSON type in every field by its checksum', async () => {
+  it('the checksum of backup metadata detects the replacement of any field by any JSON type', async () => {
     const check = (text: string) => isRejected(text) || expect(parse(text)).toEqual(original);
     expect(await failedMutations(JSON.parse(textOf(encoded)), check)).toEqual([]);
   });
 
-  it('without a checksum, never crashes the parser or verify, whatever type a field has', async () => {
+  it('backup metadata without a checksum never crashes parsing or verification, whatever type a field has', async () => {
     const verify = (text: string) =>
       verifyTarget(targetWith(kind, text), { store: '', backup: '', all: true, workDirectory: '' });
     expect(await verify(JSON.stringify(document))).toMatchObject({ problems: [] });

@@ -48,7 +48,7 @@ const ranges = [range(30, 35, 40, 50), range(5, 10, 15, 20)];
 const backups = [backup(45), backup(33), backup(25), backup(12)];
 
 describe('the recovery window', () => {
-  it('spans from each backup to the last restore point that its log range reaches', () => {
+  it('spans from each backup to the last restore point that the archived log reaches without a gap', () => {
     expect(listRecoveryWindows(backups, ranges)).toEqual([
       { fromMs: 12, toMs: 20 },
       { fromMs: 25, toMs: 25 },
@@ -76,7 +76,7 @@ describe('the recovery window', () => {
     for (const outside of [11, 22, 30, 51]) expect(at(outside)).toBeNull();
   });
 
-  it('uses the earlier log range if the backup also leads to a later one', () => {
+  it('uses the earlier of two overlapping log ranges that both continue a backup', () => {
     const overlapping = [range(5, 35, 40), range(5, 10, 15, 20)];
     const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
@@ -99,7 +99,7 @@ describe('the recovery window', () => {
     ]);
   });
 
-  it('never spans a log gap, accepted data loss, or another cluster incarnation', () => {
+  it('never spans a log gap, a confirmed data loss, or two incarnations of a cluster', () => {
     const others = [
       backup(25),
       backup(45, { highestEpoch: 7 }),
@@ -114,7 +114,7 @@ describe('the recovery window', () => {
   });
 });
 
-it('serializes a recovery target so that all workers resolve the same one', () => {
+it('a recovery target is serialized so that all workers resolve it to the same point', () => {
   const { directory } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const restorePoint = { name, number: 15, wallMs: 15 };

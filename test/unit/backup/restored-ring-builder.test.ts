@@ -71,7 +71,7 @@ function waited(step: RestoreStep): string {
 }
 
 describe('restoring a cluster from a backup', () => {
-  it('creates the ring from the restored local stores once all are complete', () => {
+  it('creates the ring configuration from the restored local stores once all are complete', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer(() => ({}));
@@ -115,7 +115,7 @@ describe('restoring a cluster from a backup', () => {
     expect(beginning.commands.get('a')?.order).toEqual(before);
   });
 
-  it('restarts a restore that is days old, as the lost cluster may have used its epoch since', () => {
+  it('restarts a restore that is days old, because the original cluster may have used its epoch in the meantime', () => {
     const beginning = new Beginning();
     beginning.step();
     const created = {

@@ -221,11 +221,11 @@ const guaranteesHold = fc.asyncProperty(
   simulate,
 );
 
-it('never removes a guaranteed recovery point, and keeps storage bounded', async () => {
+it('backup retention never removes a guaranteed recovery point, and keeps storage bounded', async () => {
   await fc.assert(guaranteesHold, { numRuns: 10, endOnFailure: true });
 }, 300_000);
 
-it('loses restore points when base-backup-retained is disabled', async () => {
+it('backup retention loses restore points when the safety rule base-backup-retained is disabled', async () => {
   disableRule('base-backup-retained');
   const keep = { last: 1, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
   const schedules = [{ name: 's', everySteps: 2, keep, suspendedAt: Infinity, deletedAt: Infinity }];

@@ -48,7 +48,7 @@ function left(backups: readonly RetentionCandidate[], keep: RetentionCounts): Re
 const newestGood = (backups: readonly RetentionCandidate[]) =>
   backups.filter(({ outcome }) => outcome === 'good').sort((a, b) => b.begunAtMs - a.begunAtMs)[0];
 
-describe('retention', () => {
+describe('backup retention', () => {
   it('keeps daily, weekly and monthly backups according to the policy', () => {
     const all = Array.from({ length: 200 }, (_, day) => backup(day));
     const kept = left(all, parseRetentionCounts('daily=7,weekly=4,monthly=6')).map(({ id }) => id);
@@ -133,7 +133,7 @@ describe('retention', () => {
     expect(checkAll).toThrow();
   });
 
-  it('needs the log from the base of the recovery window', () => {
+  it('keeps the archived log back to the base backup on which the recovery window depends', () => {
     const archive = { endMs: start + 10 * dayMs, ranges: [] };
     expect(logRetentionCutoffMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(
       start + 5 * dayMs,
@@ -142,7 +142,7 @@ describe('retention', () => {
     expect(logRetentionCutoffMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
   });
 
-  it('keeps old log segments that a retained restore point can list', () => {
+  it('keeps old log segments that a retained restore point may reference', () => {
     const restorePoint = (day: number) => {
       const changedAtMs = start + day * dayMs;
       return { name: restorePointFileName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
@@ -158,7 +158,7 @@ describe('retention', () => {
     expect(planLogDeletion(files, start + dayMs + deletionGracePeriodMs)).toEqual([]);
   });
 
-  it('keeps the first base after a log gap', () => {
+  it('keeps the first base backup after a gap in the log archive', () => {
     const all = [backup(1), backup(2), backup(3), backup(4)];
     const endMs = start + 4 * dayMs;
     const ranges = [
@@ -179,7 +179,7 @@ describe('retention', () => {
   });
 });
 
-it('aligns retention periods with the calendar', () => {
+it('backup retention periods are aligned with the calendar', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (time) => {
       const date = new Date(time);

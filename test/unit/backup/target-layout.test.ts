@@ -14,7 +14,7 @@ import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 
 afterEach(() => enableAllRules());
 
-it('gives a clone and a re-created cluster different directories from the original', () => {
+it('a clone and a re-created cluster get different backup directories from the original cluster', () => {
   const origin = timelineDirectory('default/kv', 'operator-1-1', 'a1b2c3d4e5f6');
   expect(origin).toBe('default_kv/operator-1-1-a1b2c3d4');
   expect(timelineDirectory('default/kv', 'operator-1-1', '99887766')).not.toBe(origin);
@@ -24,7 +24,7 @@ it('gives a clone and a re-created cluster different directories from the origin
   expect(timelineDirectory('default/kv', 'operator-1-1', '99887766')).toBe(broken);
 });
 
-it('generates names that are valid on every target and cannot traverse paths', () => {
+it('backup file names are valid on every kind of backup target and cannot traverse paths', () => {
   expect(isSafePath(timelineDirectory('..', '.', ''))).toBe(true);
   expect(isSafePath(timelineDirectory('a b/ö', '', '../..'))).toBe(true);
   for (const path of ['..', 'a/../b', '/a', 'a/', 'a b', '']) expect(isSafePath(path)).toBe(false);
@@ -34,7 +34,7 @@ it('generates names that are valid on every target and cannot traverse paths', (
   expect(isBackupId('manifest.json')).toBe(false);
 });
 
-it('groups log files by day, and encodes number and time in restore point names', () => {
+it('log archive files are grouped by day, and restore point names encode their number and time', () => {
   const isoTime = '2026-12-18T14:03:07.812Z';
   const file = logFileName(isoTime, 'worker/2', 'ab12', 3);
   expect(file).toBe('2026-12-18/14-03-07-worker_2-ab12-3.sqlite.gz');
@@ -44,7 +44,7 @@ it('groups log files by day, and encodes number and time in restore point names'
   expect(parseRestorePointFileName(file)).toBeNull();
 });
 
-it('parses, describes and validates backup targets', () => {
+it('backup target locations are parsed, formatted and validated', () => {
   expect(parseTarget('/var/backup')).toEqual({ folder: '/var/backup' });
   const spec = parseTarget('s3://acme/a/b/?region=eu-1&endpoint=http://localhost:9000');
   const place = { bucket: 'acme', prefix: 'a/b', region: 'eu-1', endpoint: 'http://localhost:9000' };
@@ -56,7 +56,7 @@ it('parses, describes and validates backup targets', () => {
   for (const wrong of [null, 3, {}, { folder: '' }, { s3: {} }]) expect(validateTargetSpec(wrong)).toBeNull();
 });
 
-it('rejects a truncated or invalid manifest with a descriptive message', () => {
+it('a truncated or invalid backup manifest is rejected with a descriptive message', () => {
   const file = {
     name: 'a.gz',
     kind: 'tail',

@@ -31,7 +31,7 @@ describe('restoring into a new epoch', () => {
     ).toBe(80);
   });
 
-  it('leaves all other values unchanged', () => {
+  it('leaves values that contain no version unchanged', () => {
     const value = formatExpiryRecord(deadline);
     for (const other of [key, expiryIndexKey(5_000, key)])
       expect(rewriteValueEpoch(other, value, 80)).toBe(value);

@@ -11,7 +11,7 @@ function row(unit: Metric['unit'], own: number[], other: number[], ...more: Meas
   return compare({ name: 'call', unit, target: 2 }, samples);
 }
 
-it('reports a ratio above 1 when Kvorum is better, for every unit', () => {
+it('the API benchmark reports a ratio above 1 when Kvorum is better, for every unit', () => {
   expect(row('ops/s', [200, 300, 100], [100, 100, 100])).toMatchObject({
     measured: { median: 2, min: 1, max: 3 },
     'CPU ratio': { median: 0.5 },
@@ -22,12 +22,12 @@ it('reports a ratio above 1 when Kvorum is better, for every unit', () => {
   expect(row('KB', [10], [40])).toMatchObject({ measured: { median: 4 }, result: 'met' });
 });
 
-it('misses the target and reports the error if a system has no result', () => {
+it('the API benchmark counts its goal as missed and reports the error if a system has no result', () => {
   const failed = row('ops/s', [], [100], { system: 'Kvorum', metric: 'call', error: 'rejected' });
   expect(failed).toMatchObject({ measured: null, result: 'MISSED', errors: 'Kvorum: rejected' });
 });
 
-it('reports the number of failed requests of each system', () => {
+it('the API benchmark reports the number of failed requests of each system', () => {
   const { errors } = row('ops/s', [100], [], { system: 'etcd', metric: 'call', value: 1, failed: 3 });
   expect(errors).toBe('etcd: 3 failed');
 });

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { ClosedLoop, measure } from '../../../tools/bench/harness/closed-loop.js';
 
-it('counts the steps in flight when it stops, separates failures, and closes the clients', async () => {
+it('the load generator counts operations still in flight when it stops, counts failures separately, and closes its clients', async () => {
   let [cpuMicros, closed] = [0, 0];
   const loop = await ClosedLoop.start(
     { cpuMicros: () => cpuMicros },
@@ -28,7 +28,7 @@ it('counts the steps in flight when it stops, separates failures, and closes the
   expect(closed).toBe(3);
 });
 
-it('throws if no operation succeeds', async () => {
+it('the load generator throws if no operation succeeds', async () => {
   const connect = () => Promise.resolve({ close: () => undefined });
   const prepare = () => () => Promise.reject(new Error('rejected'));
   await expect(measure({ cpuMicros: () => 0 }, { clients: 1, connect, prepare }, 0, 0)).rejects.toThrow(

@@ -8,27 +8,27 @@ import { withSection, writeSection } from '../../../tools/bench/report/document.
 const document =
   'before\n<!-- measured: one -->\nold\n<!-- end of one -->\nafter\n<!-- measured: two --><!-- end of two -->\n';
 
-it('replaces the text between the markers idempotently', () => {
+it('inserting benchmark results replaces the text between the markers idempotently', () => {
   const once = withSection(document, 'one', 'new\n');
   expect(once).toBe(document.replace('\nold\n', '\n\nnew\n\n'));
   expect(withSection(once, 'one', 'new')).toBe(once);
   expect(withSection(once, 'two', 'x')).toContain('<!-- measured: two -->\n\nx\n\n<!-- end of two -->');
 });
 
-it('appends a section that has no markers yet', () => {
+it('inserting benchmark results appends a section that has no markers yet', () => {
   const added = withSection(document, 'three', 'x');
   expect(added).toBe(`${document}<!-- measured: three -->\n\nx\n\n<!-- end of three -->\n`);
   expect(withSection(added, 'three', 'x')).toBe(added);
 });
 
-it('rejects a document with a missing marker or with markers in the wrong order', () => {
+it('inserting benchmark results fails if a marker is missing or the markers are in the wrong order', () => {
   expect(() => withSection('<!-- end of one --> <!-- measured: one -->', 'one', 'x')).toThrow(
     'invalid markers',
   );
   expect(() => withSection('<!-- measured: one -->', 'one', 'x')).toThrow('invalid markers');
 });
 
-it('writes the chart next to the document', () => {
+it('the benchmark chart is written next to the document', () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-document-'));
   try {
     const file = path.join(directory, 'speed.md');

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
 
-describe('the scattered key order', () => {
+describe('the scattered key order of the benchmark', () => {
   it.each([1, 2, 3, 10, 997, 1_000, 65_536])('is a permutation of all %i keys', (keys) => {
     const keyspace = new Keyspace(keys, 8);
     const order = Array.from({ length: keys }, (_, position) => keyspace.scattered(position));

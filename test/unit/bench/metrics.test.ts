@@ -15,7 +15,7 @@ function workerMetrics(flushes: number, commits: number, entries: number): strin
   ].join('\n');
 }
 
-it('sums batching counters over the workers and reports them per operation', async () => {
+it('the benchmark sums batching counters over the workers and reports them per operation', async () => {
   const server = createServer((_request, response) => response.end(workerMetrics(300, 200, 3_000)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   try {
@@ -30,13 +30,13 @@ it('sums batching counters over the workers and reports them per operation', asy
   }
 });
 
-it('groups the increase of a counter by a label and omits unchanged groups', () => {
+it('the benchmark groups the increase of a counter by a label and omits unchanged groups', () => {
   const before = '# TYPE c counter\nc{kind="a"} 1\nc{kind="b"} 2';
   const after =
     '# TYPE c counter\nc{kind="a"} 1\nc{subkind="x",kind="b"} 4\nc{kind="b"} 1\nc{kind="new"} 1\nc2 9';
   expect(Object.fromEntries(increase(before, after, 'c', 'kind'))).toEqual({ b: 3, new: 1 });
 });
 
-it('throws for a metric that is not declared', () => {
+it('querying an undeclared metric in a benchmark throws', () => {
   expect(() => sumByLabel('# TYPE c counter', 'renamed')).toThrow('metric renamed does not exist');
 });

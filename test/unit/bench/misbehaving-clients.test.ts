@@ -23,18 +23,18 @@ function missedTargets(changes: Partial<Impact>, misbehaving = responses(29)) {
     .map(({ metric }) => metric);
 }
 
-it('passes if other clients are moderately slower or receive 429', () => {
+it('the misbehaving-client benchmark passes if other clients are moderately slower or receive 429', () => {
   expect(missedTargets({})).toEqual([]);
   expect(missedTargets({}, responses(29, 429))).toEqual([]);
 });
 
-it('fails if other clients receive other errors or no response, or are slowed down too much', () => {
+it('the misbehaving-client benchmark fails if other clients receive other errors or no response, or are slowed down too much', () => {
   expect(missedTargets({}, responses(29, 504))).toEqual(['errors other than 429']);
   expect(missedTargets({}, responses(29, 0))).toEqual(['errors other than 429']);
   expect(missedTargets({}, responses(31))).toEqual(['p99, misbehaving ÷ baseline load']);
 });
 
-it('fails on a failover, a dropped connection, excess memory or a restart', () => {
+it('the misbehaving-client benchmark fails on a failover, a dropped connection, excess memory or a restart', () => {
   expect(missedTargets({ failovers: 1 })).toEqual(['partition failovers']);
   expect(missedTargets({ closedConnections: new Map([['queue_full', 1]]) })).toEqual([
     'peer connections closed by a full send queue',
@@ -43,6 +43,6 @@ it('fails on a failover, a dropped connection, excess memory or a restart', () =
   expect(missedTargets({ peakMegabytes: [1, 0] })).toEqual(['worker restarts']);
 });
 
-it('reads the memory limit of a worker from the Helm chart', () => {
+it('the misbehaving-client benchmark reads the memory limit of a worker from the Helm chart', () => {
   expect(workerMemoryLimitMegabytes()).toBeGreaterThanOrEqual(256);
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals';
 import { formatTables } from '../../../tools/bench/report/table.js';
 import { checkPlanning, extrapolate, measurePlanning } from '../../../tools/bench/scenarios/scalability.js';
 
-describe('planning', () => {
+describe('the placement planning benchmark', () => {
   it('times the real placement planner', () => {
     const row = measurePlanning(20);
     expect(row).toMatchObject({ workers: 20, partitions: 512 });
@@ -11,7 +11,7 @@ describe('planning', () => {
     expect(row['after a worker loss ms']).toBeGreaterThan(0);
   });
 
-  it('misses its target if any plan needs more than a second', () => {
+  it('misses its goal if any plan takes more than a second to compute', () => {
     const fast = { 'initial ms': 5, 'after a worker loss ms': 4 };
     const slow = { 'initial ms': 700, 'after a worker loss ms': 1_200 };
     expect(checkPlanning([fast])).toMatchObject({ measured: 5, result: 'met' });
@@ -19,14 +19,14 @@ describe('planning', () => {
   });
 });
 
-describe('extrapolation', () => {
+describe('the extrapolation of benchmark results to larger sizes', () => {
   const startup = [1, 2, 4].map((millions) => ({
     keys: millions * 1_000_000,
     'startup s': 3 + millions * 0.5,
     'total memory MB': 600 + millions * 40,
   }));
 
-  it('is labeled and states the underlying costs', () => {
+  it('is labeled as an extrapolation and states the costs that it is based on', () => {
     const text = formatTables(extrapolate(startup));
     expect(text).toContain('extrapolated, not measured');
     expect(text).toContain('adds 0.5 s and 40 MB');

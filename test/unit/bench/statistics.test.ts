@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals';
 import { LatencyHistogram } from '../../../tools/bench/harness/latency-histogram.js';
 import { fitLine, summarizeRatios, summarize } from '../../../tools/bench/harness/statistics.js';
 
-describe('summary', () => {
+describe('the summary of benchmark rounds', () => {
   it('computes the median, minimum and maximum for odd and even numbers of rounds', () => {
     expect(summarize([9, 1, 5])).toEqual({ median: 5, min: 1, max: 9 });
     expect(summarize([4, 1, 2, 9])).toEqual({ median: 3, min: 1, max: 9 });

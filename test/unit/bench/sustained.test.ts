@@ -22,14 +22,14 @@ function findRow(windows: Window[], text: string) {
   return evaluate(windows, 600).find(({ metric }) => typeof metric === 'string' && metric.includes(text));
 }
 
-it('compares the last minute with the first minute after the warm-up', () => {
+it('the sustained load benchmark compares the last minute with the first minute after the warm-up', () => {
   const slowing = run((second) => (second <= 60 ? 5_000 : second <= 120 ? 1_000 : 840));
   const steady = run(() => 1_000);
   expect(findRow(slowing, 'last minute')).toMatchObject({ measured: 0.84, result: 'MISSED' });
   expect(findRow(steady, 'last minute')).toMatchObject({ measured: 1, result: 'met' });
 });
 
-it('compares throughput during a rebuild with the period before it, if there was a rebuild', () => {
+it('the sustained load benchmark compares throughput during a rebuild with the period before it, if there was a rebuild', () => {
   const isRebuilding = (second: number) => second > 300 && second <= 350;
   const rebuilt = run(
     (second) => (isRebuilding(second) ? 600 : 1_000),
@@ -42,7 +42,7 @@ it('compares throughput during a rebuild with the period before it, if there was
   expect(findRow(steady, 'rebuild')).toBeUndefined();
 });
 
-it('reports peak file sizes and memory growth since the warm-up', () => {
+it('the sustained load benchmark reports peak file sizes and memory growth since the warm-up', () => {
   const windows = run(
     () => 1,
     (second) => ({
@@ -55,11 +55,11 @@ it('reports peak file sizes and memory growth since the warm-up', () => {
   expect(findRow(windows, 'memory, at the end')?.measured).toBeCloseTo(1_000 / 465);
 });
 
-it('warms up for a minute, or a fifth of a shorter run', () => {
+it('the sustained load benchmark warms up for a minute, or a fifth of a shorter run', () => {
   expect([30, 300, 600].map(warmUpSeconds)).toEqual([6, 60, 60]);
 });
 
-it('renders charts', () => {
+it('the sustained load benchmark renders charts', () => {
   const svg = renderCharts(windowCharts(run((second) => second)));
   expect(svg.match(/<polyline/g)).toHaveLength(7);
   expect(svg).not.toContain('NaN');

@@ -30,8 +30,8 @@ function targets(...args: Parameters<typeof report>) {
   return report(...args).tables.find(({ title }) => title === 'Targets')?.rows ?? [];
 }
 
-describe('targets', () => {
-  it('are evaluated by the median of the ratios', () => {
+describe('throughput benchmark goals', () => {
+  it('are evaluated by the median of the per-round ratios between systems', () => {
     const against = (own: number[]) => targets([puts('kvorum', own, 1), puts('etcd', [100, 100, 100], 1.5)]);
     expect(against([100, 150, 400])).toMatchObject([
       { measured: { median: 1.5, min: 1, max: 4 }, result: 'met' },
@@ -55,7 +55,7 @@ describe('targets', () => {
     ]);
   });
 
-  it('use the worst result across client counts, and require all of them', () => {
+  it('use the worst result across client counts, and require a result for each count', () => {
     const gets = (endpoint: string, clients: number, rate: number) => [
       { endpoint, workload: 'GET, 256-byte values', clients, ...sample(rate) },
     ];
@@ -71,7 +71,7 @@ describe('targets', () => {
     expect(results).toEqual([['MISSED'], ['met'], ['goal met'], []]);
   });
 
-  it('require only measurements that the plan contains', () => {
+  it('require only measurements that the benchmark plan contains', () => {
     for (const [, pairs, workload, , counts] of ratioTargets) {
       for (const endpoint of pairs.flat()) {
         const planned = planSteps(endpoint, [1, 16, 64, 256]).filter((step) => step.workload === workload);
@@ -81,7 +81,7 @@ describe('targets', () => {
   });
 });
 
-it('divides the run time among the measurements, with a minimum for each', () => {
+it('the throughput benchmark divides its run time among the measurements, with a minimum for each', () => {
   const seconds = (minutes: number) =>
     secondsPerStep({ duration: minutes * 60, rounds: 3, idle: 20, warmUp: 25, settle: 8 }, 3, 45);
   expect(seconds(13)).toBeGreaterThan(1);
@@ -90,7 +90,7 @@ it('divides the run time among the measurements, with a minimum for each', () =>
   expect(seconds(0.1)).toBe(0.5);
 });
 
-describe('report', () => {
+describe('the throughput benchmark report', () => {
   const { tables, charts = [], samples } = report([puts('kvorum', [300, 100]), puts('etcd', [100, 100])], 3);
 
   it('shows rates with their range, the load generator CPU time, and ratios to other systems', () => {

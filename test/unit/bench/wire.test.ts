@@ -104,7 +104,7 @@ describe('Redis protocol', () => {
   });
 });
 
-describe('chunked replies', () => {
+describe('chunked HTTP responses', () => {
   it('are assembled once the last chunk has arrived, and end before the next reply', () => {
     const text = 'head4\r\nab\r\n\r\na\r\n0123456789\r\n0\r\n\r\n';
     const found = parseChunks(Buffer.from(`${text}next`), 4);
@@ -114,7 +114,7 @@ describe('chunked replies', () => {
   });
 });
 
-describe('fsync calls in a trace', () => {
+describe('fsync calls in a system call trace', () => {
   it('are counted per process, and once if the trace splits them over two lines', () => {
     const trace = [
       '11 fdatasync(5) = 0',

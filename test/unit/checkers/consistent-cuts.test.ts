@@ -24,7 +24,7 @@ describe('the consistent cut checker', () => {
     expect(checkConsistentCuts(history, [cut(0, 1)])).toMatch(/has 1-1 of other .* lacks 1-1 of k/);
   });
 
-  it('dates a retried request from its first attempt', () => {
+  it('treats a retried request as starting at its first attempt', () => {
     const extras = { idempotencyKey: 'x' };
     const lostTry = put(0, Infinity, 'a', { type: 'unknown' }, extras);
     const tries = [lostTry, put(6, 7, 'a', at(1), extras)];

@@ -55,7 +55,7 @@ function session(events: WatchEvent[], fields: Partial<WatchSession> = {}): Watc
   };
 }
 
-describe('watch checkers', () => {
+describe('the checkers of watch histories', () => {
   const writes = [put(1), put(2), put(3)];
   const all = [event(1), event(2), event(3)];
 
@@ -81,7 +81,7 @@ describe('watch checkers', () => {
     expect(rejectedBy({ writes, watches: [session(events)] })).toContain('watch completeness');
   });
 
-  it('reject a gap that only another watcher reveals', () => {
+  it('reject a missed change that only another watcher’s events reveal', () => {
     const history = {
       writes: [put(1), failed(2, 'unknown'), put(3)],
       watches: [session([event(1), event(3)])],
@@ -162,7 +162,7 @@ describe('TTL checkers', () => {
     );
   });
 
-  it('reject a key that is reported as permanent, unless a write made it so', () => {
+  it('reject a key that is reported as having no TTL, unless a write removed its TTL', () => {
     const reads = [read(3_000, 2, { expires: false })];
     expect(rejectedBy({ writes: [created, put(2, { keepsExpiry: true })], reads })).toEqual(['TTL dropped']);
     expect(rejectedBy({ writes: [created, put(2)], reads })).toEqual([]);
@@ -197,13 +197,13 @@ describe('TTL checkers', () => {
   });
 });
 
-describe('the exclusion checker', () => {
+describe('the checker of mutual exclusion for locks', () => {
   const hold = (holder: string, seq: number, start: number, end: number): Hold => {
     return { key: 'lock', holder, token: version(seq), start, end, noticeMs: 10 };
   };
   const second = hold('b', 2, 100, 200);
 
-  it('accepts holders that take turns', () => {
+  it('accepts lock holders that do not overlap', () => {
     expect(rejectedBy({ holds: [hold('a', 1, 0, 100), second] })).toEqual([]);
   });
 
@@ -215,7 +215,7 @@ describe('the exclusion checker', () => {
     expect(rejectedBy({ holds: [other, second] })).toEqual(['lock exclusion']);
   });
 
-  it('excuses a paused holder only until it can notice the loss, and only if it reports the loss', () => {
+  it('allows a paused holder to overlap the next only until it can notice that it lost the lock, and only if it reports this', () => {
     const check = (first: Hold, actor = 'a') =>
       rejectedBy({ holds: [first, second], pauses: [{ actor, start: 50, end: 150 }] });
     expect(check(hold('a', 1, 0, 160))).toEqual([]);
@@ -268,7 +268,7 @@ describe('job checkers', () => {
 });
 
 describe('write checkers', () => {
-  it('reject "applied: nothing" from the client for a value that was observed', () => {
+  it('reject a client error that says "applied: nothing" if the written value was observed', () => {
     expect(rejectedBy({ writes: [failed(1, 'unknown')], reads: [read(2_000, 1)] })).toEqual([]);
     expect(rejectedBy({ writes: [failed(1, 'nothing')], reads: [read(2_000, 1)] })).toEqual([
       'applied field',
@@ -278,7 +278,7 @@ describe('write checkers', () => {
     ]);
   });
 
-  it('reject "applied: nothing" from the server for a retry of an applied write', () => {
+  it('reject a server response that says "applied: nothing" to a retry of an applied write', () => {
     const check = (sentAt: number, fields: Partial<Write> = {}, applied = 'nothing') =>
       rejectedBy({
         writes: [failed(1, 'unknown', fields)],
@@ -303,7 +303,7 @@ describe('write checkers', () => {
     expect(check('2', [...writes, increment('applied', 1)])).toEqual(['counters']);
   });
 
-  it('reject a transaction that read half of a transfer', () => {
+  it('reject a transaction that saw only one side of a transfer between two keys', () => {
     expect(rejectedBy({ balances: [[5, -5]] })).toEqual([]);
     expect(rejectedBy({ balances: [[5, 0]] })).toEqual(['transactions']);
   });
@@ -323,7 +323,7 @@ describe('write checkers', () => {
     expect(rejectedBy({ writes, reads: [read(3_000, 1, {}, key)] })).toEqual(['linearizability']);
   });
 
-  it('reject an error that no fault explains', () => {
+  it('reject an error that no injected fault explains', () => {
     expect(rejectedBy({ unexpectedErrors: ['TypeError'] })).toEqual(['client error']);
   });
 });

@@ -47,6 +47,6 @@ it.each([
   });
 });
 
-it('checks a deprecated option for conflicts', async () => {
+it('the CLI detects conflicts between options even if one is given by its deprecated name', async () => {
   await expect(parse('put k v --with o --ttl 1s')).rejects.toThrow('cannot be used with');
 });

@@ -29,7 +29,7 @@ const step = fc.record({
   delivery: fc.constantFrom('event', 'event', 'event', 'missed', 'reset', 'restart'),
 });
 
-it('matches the stored keys after any sequence of changes, resets and restarts', async () => {
+it('a synced directory matches the stored keys after any sequence of changes, resets and restarts', async () => {
   const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: 'max' }), async (steps) => {
     const directory = mkdtempSync(path.join(root, 'run-'));
     const store = new Map<string, string>();
@@ -62,6 +62,6 @@ it('matches the stored keys after any sequence of changes, resets and restarts',
   await fc.assert(property, { numRuns: 40 });
 });
 
-it('rejects a prefix that does not end with a separator', async () => {
+it('syncing to a directory rejects a key prefix that does not end with a separator', async () => {
   await expect(DirectoryMirror.open(path.join(root, 'unused'), 'cfg')).rejects.toThrow(UsageError);
 });

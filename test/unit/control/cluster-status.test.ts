@@ -77,7 +77,7 @@ describe('a partition with no serving primary', () => {
   );
 });
 
-describe('low replication', () => {
+describe('under-replication', () => {
   it.each([
     [1, 'only 1 replica of each partition'],
     [2, 'only 2 replicas of each partition'],
@@ -121,14 +121,14 @@ describe('the default replication factor', () => {
     expectIntact(cluster);
   });
 
-  it('equals the number of expected workers when the ring is created', () => {
+  it('equals the number of expected workers when the cluster is bootstrapped', () => {
     const cluster = settledCluster({ workers: 2, replicationFactor: null });
     expect(cluster.document?.partitions.every(({ voters }) => voters.length === 2)).toBe(true);
   });
 });
 
 describe('workers before bootstrap', () => {
-  it('are reported as starting until first contact, and as lost only after it', () => {
+  it('are reported as starting until they first connect, and can be reported as unreachable only afterwards', () => {
     const cluster = new FakeCluster();
     const workers = [...cluster.workers.values()];
     for (const worker of workers) worker.alive = false;

@@ -5,7 +5,7 @@
 import { expect, it } from '@jest/globals';
 import { settledCluster } from './expectations.js';
 
-it('starts a new consistent cut for a request that arrives while one is in progress', () => {
+it('a request for a consistent cut that arrives while one is in progress gets a new cut', () => {
   const cluster = settledCluster();
   const controller = cluster.controllers.get('c1');
   const completedAt: number[] = [];

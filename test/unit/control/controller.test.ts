@@ -11,7 +11,7 @@ import {
 } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 
-describe('the initial ring', () => {
+describe('the initial ring configuration', () => {
   it('gives every partition a configuration with all voters in sync', () => {
     const cluster = settledCluster();
     expectIntact(cluster);
@@ -22,7 +22,7 @@ describe('the initial ring', () => {
     expect(cluster.controllers.get('c1')?.status().message).toBe('fully replicated');
   });
 
-  it('waits for a majority of workers that satisfies the replication factor', () => {
+  it('is created only once a majority of workers, enough for the replication factor, is available', () => {
     const cluster = new FakeCluster({ workers: 5 });
     for (const id of ['w2', 'w3', 'w4']) cluster.worker(id).alive = false;
     cluster.startController();
@@ -133,7 +133,7 @@ describe('a worker that crashes', () => {
   });
 });
 
-describe('multiple worker failures', () => {
+describe('a cluster with multiple worker failures', () => {
   it('reports lost quorum while two of three are down, and recovers when one returns', () => {
     const cluster = settledCluster({ workers: 3, limits: { replacementDelayMs: 600_000 } });
     cluster.worker('w0').kill();
@@ -172,7 +172,7 @@ describe('multiple worker failures', () => {
   });
 });
 
-describe('other replication factors', () => {
+describe('a cluster with a replication factor other than three', () => {
   it('with two replicas, rebuilds a worker that lost its disk from the other replica', () => {
     const cluster = settledCluster({ replicationFactor: 2 });
     const worker = cluster.worker('w1');
@@ -240,7 +240,7 @@ describe('the count of under-replicated partitions', () => {
     return { underReplicated, settling };
   };
 
-  it('includes only settling partitions during a drain', () => {
+  it('includes, during a drain, only partitions that are still catching up after a planned change', () => {
     const cluster = settledCluster();
     let settling = 0;
     cluster.desiredState('w2', 'remove');
@@ -362,7 +362,7 @@ describe('during a network partition, the controller', () => {
     expectIntact(cluster);
   });
 
-  it('keeps the primaries of a worker that only it cannot reach, and relays through other workers', () => {
+  it('keeps the primaries of a worker that only the controller cannot reach, and relays messages through other workers', () => {
     const cluster = settledCluster();
     const before = countPrimaryRoles(cluster, 'w1');
     cluster.cut('c1', 'w1');

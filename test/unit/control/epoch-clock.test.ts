@@ -32,7 +32,7 @@ describe('a controller that takes over', () => {
     expect(clockAt(today + 1_000).next(41)).toBeGreaterThan(used);
   });
 
-  it('rereads the clock when an older ring has replaced the one it knew', () => {
+  it('rereads the clock when the ring configuration has been replaced by an older one', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     epochs.setTime(dayMs, today + dayMs);
@@ -42,7 +42,7 @@ describe('a controller that takes over', () => {
   });
 });
 
-it('gives a second restore of a backup higher epochs than any that the first restore used', () => {
+it('a second restore of a backup gets higher epochs than any that the first restore used', () => {
   const highest = clockToday - 100;
   const first = restoredEpoch(highest, today);
   const later = today + 600_000;
@@ -52,7 +52,7 @@ it('gives a second restore of a backup higher epochs than any that the first res
 });
 
 describe('an epoch counter that is ahead of the clock', () => {
-  it('continues immediately, one wrap higher, if it is far ahead', () => {
+  it('continues immediately at the clock value plus a multiple of 2^32, if it is far ahead', () => {
     const rebuilt = turn + 73;
     const epochs = clockAt(today);
     expect(epochs.next(rebuilt)).toBe(turn + clockToday + 1);
@@ -64,7 +64,7 @@ describe('an epoch counter that is ahead of the clock', () => {
     );
   });
 
-  it('stays in the same wrap for decades', () => {
+  it('stays within the same range of 2^32 epochs for decades', () => {
     let counter = turn + 73;
     for (let year = 0; year < 40; year += 1) {
       const passedMs = year * 365 * dayMs;
@@ -79,7 +79,7 @@ describe('an epoch counter that is ahead of the clock', () => {
     expect(epochs.canAllocate(clockToday, true)).toBe(true);
   });
 
-  it('continues immediately if a clock was a day ahead', () => {
+  it('continues without waiting if an earlier controller’s clock was a day ahead', () => {
     const epochs = clockAt(today);
     const ahead = clockToday + (dayMs / 1_000) * 16;
     expect(epochs.next(ahead)).toBe(turn + clockToday + 1);
@@ -96,7 +96,7 @@ it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])(
   },
 );
 
-it('never lowers the counter, and leaves headroom for snapshot transfer numbers', () => {
+it('the epoch counter is never lowered, and leaves headroom for numbering snapshot transfers', () => {
   const counters = fc.double({ min: 0, max: 2 ** 42, noNaN: true }).map(Math.floor);
   fc.assert(
     fc.property(counters, fc.double({ min: 0, max: 1e15, noNaN: true }), (least, wall) => {
@@ -108,7 +108,7 @@ it('never lowers the counter, and leaves headroom for snapshot transfer numbers'
 });
 
 describe('reconfigurations', () => {
-  it('are throttled when epochs outrun the clock, planned ones first', () => {
+  it('are throttled when epochs advance faster than the clock, starting with planned reconfigurations', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     expect(epochs.canAllocate(clockToday + 15, true)).toBe(true);
@@ -128,8 +128,8 @@ describe('reconfigurations', () => {
   });
 });
 
-describe('a created or recovered ring', () => {
-  it('is usable immediately by the controller that recovered it, even one wrap higher', () => {
+describe('a newly created or recovered ring configuration', () => {
+  it('is usable immediately by the controller that recovered it, even if its epochs are 2^32 higher', () => {
     const epochs = clockAt(today);
     const known = epochs.next(clockToday + 3);
     const { epochCounter } = epochs.countersAbove({ version: 9, epochCounter: known });

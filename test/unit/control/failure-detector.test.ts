@@ -58,7 +58,7 @@ describe('missed heartbeats', () => {
     });
   });
 
-  it('from all workers get a grace period that ends shortly after the first one responds', () => {
+  it('from all workers get a grace period that ends shortly after the first worker responds again', () => {
     const fixture = watched('a', 'b', 'c');
     fixture.silence(2 * heartbeatTimeoutMs);
     for (const id of ['a', 'b', 'c']) {

@@ -48,7 +48,7 @@ describe('a new data format', () => {
     expect([formatOf(cluster), minRollbackVersion(cluster)]).toEqual([next, nextRelease]);
   });
 
-  it('is required by requests that write it', () => {
+  it('is a prerequisite for requests that write data in that format', () => {
     expect(() => requireDataFormat({ formatVersion: current }, next)).toThrow(
       expect.objectContaining({ code: 'upgrade-not-finalized' }),
     );
@@ -97,7 +97,7 @@ describe('a new data format', () => {
     expectIntact(cluster);
   });
 
-  it('lets replicas be assigned to such a worker when placement-needs-format-support is disabled', () => {
+  it('lets replicas be assigned to a worker of an earlier release when placement-needs-format-support is disabled', () => {
     disableRule('placement-needs-format-support');
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();

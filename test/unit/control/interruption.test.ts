@@ -45,10 +45,11 @@ function swapsInScenario(): number {
   return cluster.swaps;
 }
 
-describe('ring updates', () => {
+describe('updates of the ring configuration', () => {
   const swaps = swapsInScenario();
 
-  it('number more than 20 in the test scenario', () => expect(swaps).toBeGreaterThan(20));
+  it('occur more than 20 times in the scenario that the interruption tests use', () =>
+    expect(swaps).toBeGreaterThan(20));
 
   for (const outcome of ['conflict', 'lost', 'doneUnanswered'] as SwapOutcome[]) {
     it(`converge when any one of them has the outcome ${outcome}`, () => {
@@ -123,7 +124,7 @@ describe('a failover', () => {
 });
 
 describe('a controller crash', () => {
-  it('at any point of a failover is recovered from by the next controller', () => {
+  it('at any point of a failover leaves a state from which the next controller recovers', () => {
     for (let instant = 0; instant < 1_500; instant += 50) {
       const cluster = settledCluster(small);
       cluster.worker('w1').kill();
@@ -137,7 +138,7 @@ describe('a controller crash', () => {
     }
   }, 300_000);
 
-  it('at any point of a primary handover is recovered from by the next controller', () => {
+  it('at any point of a primary handover leaves a state from which the next controller recovers', () => {
     for (let instant = 0; instant < 400; instant += 10) {
       const cluster = settledCluster(small);
       cluster.worker('w1').leaving = true;
@@ -169,7 +170,7 @@ describe('a controller crash', () => {
     expect(unfinished).toBeGreaterThan(0);
   }, 300_000);
 
-  it('costs only one additional fence, even with slow disks', () => {
+  it('causes only one additional round of fencing, even with slow disks', () => {
     const cluster = settledCluster({ partitionCount: 16, workers: 4 });
     for (const worker of cluster.workers.values()) worker.syncMs = () => 700;
     cluster.worker('w1').leaving = true;
@@ -276,7 +277,7 @@ describe('two concurrent controllers', () => {
   });
 });
 
-describe('the persisted ring', () => {
+describe('the persisted ring configuration', () => {
   it('is recovered from the workers when it was replaced by a stale copy', () => {
     const cluster = settledCluster(small);
     const old = structuredClone(cluster.document);

@@ -46,26 +46,26 @@ function answerTo(
 
 const served = (fixture: PlannerFixture) => fixture.worker('c').replicas.set(0, report(false));
 
-it('allows a new local store to vote', () => {
+it('the controller allows a new local store to vote', () => {
   expect(answerTo(() => undefined)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
-it('attributes an unknown local store with epochs from before bootstrap to an earlier cluster', () => {
+it('the controller attributes an unknown local store with epochs from before bootstrap to an earlier cluster', () => {
   expect(answerTo(served)).toEqual({
     distrustReason: 'it was left over from an earlier cluster',
     isOfAnotherCluster: true,
   });
 });
 
-it('accepts a local store that was populated by an abandoned reconfiguration of this cluster', () => {
+it('the controller accepts a local store that was populated by an abandoned reconfiguration of this cluster', () => {
   expect(answerTo(served, 4)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
-it('sends no verdict until all replicas of the local store are reported', () => {
+it('the controller does not decide whether a local store may vote until all its replicas are reported', () => {
   expect(answerTo((fixture) => (fixture.worker('c').complete = false))).toBeNull();
 });
 
-it('sends no verdict while the ring may be outdated and lack recently added voters', () => {
+it('the controller does not decide whether a local store may vote while the ring configuration may lack recently added voters', () => {
   const alone = (fixture: PlannerFixture) => {
     served(fixture);
     fixture.dead('b', 1_000);

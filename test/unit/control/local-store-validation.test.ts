@@ -129,7 +129,7 @@ describe('a newly opened local store', () => {
   });
 });
 
-it('tells all workers to trust the local store that survives an accepted data loss', () => {
+it('the controller tells all workers to trust the local store that survives a confirmed data loss', () => {
   const worker = receiveReport(reportOf(3, { votes: true }), 100);
   worker.distrustReason = 'its disk is stale';
   const fixture = new PlannerFixture();
@@ -170,12 +170,12 @@ describe('the recorded local store metadata', () => {
     expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
   });
 
-  it('keeps a reported vote eligibility when an older report arrives late', () => {
+  it('keeps a reported eligibility to vote when an older report arrives late', () => {
     receiveReport(reportOf(3, { votes: true }), 100);
     expect(receiveReport(reportOf(3), 101).store?.report.votes).toBe(true);
   });
 
-  it('permanently records the partitions and epochs of accepted data loss, across controllers', () => {
+  it('permanently records the partitions and epochs of a confirmed data loss, across controllers', () => {
     expect(register.buildMetadata(record).losses).toBeUndefined();
     const changed = (change: Partial<PartitionRecord>): RingRecord => ({
       ...record,

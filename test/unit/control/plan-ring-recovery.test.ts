@@ -65,7 +65,7 @@ function plan(holders: RingRecoveryResponse[], change: Partial<RingRecoveryInput
 
 const fresh = { storeId: 'new', ring: null, home: '' };
 
-describe('ring recovery', () => {
+describe('recovery of the ring configuration from the workers', () => {
   it('proceeds when one worker is down or has a new disk', () => {
     expect(plan(['b', 'c', 'd'].map((id) => holder(id)))).toEqual({ version: 20, missing: [] });
     expect(plan([holder('a', fresh), ...['b', 'c', 'd'].map((id) => holder(id))]).missing).toEqual([]);
@@ -165,7 +165,7 @@ describe('local stores with another deployment ID', () => {
     expect(plan([...copies, holder('d')]).missing).toEqual(['a', 'b', 'c']);
   });
 
-  it('are treated as a migrated cluster once all workers have responded', () => {
+  it('are treated as a cluster that was moved to this deployment, once all workers have responded', () => {
     const moved = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan(moved).missing).toEqual(['d']);
     const { missing, homes } = planRingRecovery({

@@ -84,7 +84,7 @@ describe('quarantined local stores', () => {
   });
 });
 
-describe('replicas that were removed from the ring', () => {
+describe('replicas that were removed from the ring configuration', () => {
   it.each([
     ['has entries', { lastSeq: 1 }, 1],
     ['lost its log but still has rows', { syncedEpoch: 0, lastSeq: 0, corrupt: true }, 1],

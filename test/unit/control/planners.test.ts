@@ -224,7 +224,7 @@ const replacements: [string, (fixture: PlannerFixture) => void, string][] = [
   ],
 ];
 
-describe('replacement', () => {
+describe('replica replacement', () => {
   it.each(replacements)('%s', (_name, change, expected) => {
     const { changes, tasks: orders } = planReplacements(new PlannerFixture(change).view(), () => false, 0);
     const text = [

@@ -59,7 +59,7 @@ describe('reconfiguration outcome events', () => {
     expect(notes.take()).toEqual([]);
   });
 
-  it('list partitions as ranges', () => {
+  it('list partition numbers as ranges', () => {
     expect(formatNumberRanges([])).toBe('');
     expect(formatNumberRanges([5, 1, 2, 0, 9, 8])).toBe('0-2,5,8-9');
   });

@@ -67,7 +67,7 @@ describe('restart safety', () => {
   });
 });
 
-it('keeps every quorum when a worker that is reported as safe is restarted', () => {
+it('restarting a worker that is reported as safe to restart leaves every partition with a quorum', () => {
   const cluster = settledCluster({ workers: 4 });
   const controller = cluster.controllers.get('c1');
   if (controller === undefined) throw new Error('no controller');

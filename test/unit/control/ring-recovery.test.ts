@@ -4,7 +4,7 @@ import { RingRecovery } from '../../../core/control/ring/ring-recovery.js';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { PlannerFixture } from './planner-fixture.js';
 
-it('recovers a ring only after every worker has sent a new full report', () => {
+it('the controller recovers the ring configuration only after every worker has sent a new full report', () => {
   const fixture = new PlannerFixture();
   const { record } = fixture.view();
   const topology = { clusterId: record.clusterId, partitionCount: 1, replicationFactor: 3 };

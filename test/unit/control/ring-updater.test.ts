@@ -33,7 +33,7 @@ function setUp() {
   return { document, record, worker, workers, read, stored: () => stored, token: () => token };
 }
 
-it('keeps distrusting an outdated ring, however often it is reloaded', () => {
+it('the controller keeps distrusting an outdated ring configuration, however often it is reloaded', () => {
   const { document, record, worker, read, stored, token } = setUp();
   // The counter jumps to the clock value, skipping over an epoch that a worker has promised.
   document.epochs.setTime(1, Date.UTC(2027, 0));
@@ -53,7 +53,7 @@ it('keeps distrusting an outdated ring, however often it is reloaded', () => {
   expect(document.outdated).toEqual(stored());
 });
 
-it('does not consider the ring outdated when only one worker reports an out-of-range epoch', () => {
+it('the controller does not consider the ring configuration outdated when only one worker reports an out-of-range epoch', () => {
   const { document, record, worker, workers, read } = setUp();
   document.epochs.setTime(1, Date.UTC(2026, 1));
   const report = (id: string, promisedEpoch: number) => {
@@ -72,7 +72,7 @@ it('does not consider the ring outdated when only one worker reports an out-of-r
   expect(report(other?.id ?? '', later)).toBe(false);
 });
 
-it('does not consider the ring outdated on the report of a worker whose run ID is unknown', () => {
+it('the controller does not consider the ring configuration outdated on the report of a worker whose boot ID is unknown', () => {
   const { document, record, worker } = setUp();
   const runId = worker.runId;
   worker.runId = '';

@@ -3,7 +3,7 @@ import { SettlingPartitionTracker } from '../../../core/control/status/settling-
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';
 
-it('gives a primary a few heartbeats after each change to report that it is serving', () => {
+it('after each reconfiguration, a primary gets a few heartbeats to report that it is serving', () => {
   const settling = new SettlingPartitionTracker();
   const fixture = new PlannerFixture((initial) => initial.worker('a').replicas.set(0, report(false)));
   const view = fixture.view();

@@ -34,7 +34,7 @@ function withTwoDisksGone(): { cluster: FakeCluster; partitions: number[] } {
 }
 
 describe('after two of three disks are lost', () => {
-  it('the status reports the affected partitions and workers, and the confirmation code', () => {
+  it('the status reports the affected partitions and workers, and the code for confirming the data loss', () => {
     const { cluster, partitions } = withTwoDisksGone();
     expect(partitions.length).toBeGreaterThan(0);
     cluster.run(2_000);
@@ -46,14 +46,14 @@ describe('after two of three disks are lost', () => {
     expect(cluster.controllers.get('c1')?.status().waitingFor).toContain(loss(cluster)?.token);
   });
 
-  it('the loss is not accepted with a wrong code', () => {
+  it('the data loss is not accepted with a wrong confirmation code', () => {
     const { cluster, partitions } = withTwoDisksGone();
     cluster.confirmedLossToken = '0000-0000';
     cluster.run(60_000);
     expect(loss(cluster)?.partitions).toEqual(partitions);
   });
 
-  it('the code restarts only the affected partitions, from the data on the third disk', () => {
+  it('the confirmation code restarts only the affected partitions, from the data on the third disk', () => {
     const { cluster, partitions } = withTwoDisksGone();
     const before = structuredClone(cluster.document?.partitions ?? []);
     const kept = partitions.map((partition) => {
@@ -74,7 +74,7 @@ describe('after two of three disks are lost', () => {
     });
   });
 
-  it('the code becomes invalid as soon as one of the disks returns', () => {
+  it('the confirmation code becomes invalid as soon as one of the disks returns', () => {
     const cluster = settledCluster(small);
     const { storeId, store, replicas, ring } = cluster.worker('w1');
     for (const id of lostWorkers) cluster.worker(id).kill();
@@ -92,7 +92,7 @@ describe('after two of three disks are lost', () => {
   });
 });
 
-it('offers no confirmation code until the replacement delay has passed', () => {
+it('no code for confirming data loss is offered until the worker replacement delay has passed', () => {
   const cluster = settledCluster({ ...small, limits: { replacementDelayMs: 60_000 } });
   for (const id of lostWorkers) cluster.worker(id).kill();
   cluster.run(50_000);
@@ -120,7 +120,7 @@ it.each([
   expectFullyReplicated(cluster);
 });
 
-it('derives a different code for each combination of disks, log positions and epoch', () => {
+it('the code for confirming data loss differs for each combination of disks, log positions and epoch', () => {
   const others: ((fixture: PlannerFixture) => void)[] = [
     () => undefined,
     ({ partition }) => (partition.epoch += 1),

@@ -19,7 +19,7 @@ function withoutDocument(comesBack: 'wiped' | 'never'): { cluster: FakeCluster; 
   return { cluster, controller: cluster.startController('c2') };
 }
 
-it('delays the confirmation code while workers may return, and ignores a wrong code', () => {
+it('unsafe ring recovery withholds its confirmation code while workers may still return, and ignores a wrong code', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(4_000);
   expect(controller.status().unconfirmedDataLoss).toBeNull();
@@ -50,7 +50,7 @@ it.each(['wiped', 'never'] as const)(
   },
 );
 
-it('invalidates the confirmation code once one of the disks returns', () => {
+it('unsafe ring recovery invalidates its confirmation code once one of the lost disks returns', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(15_000);
   const { token: code = '' } = controller.status().unconfirmedDataLoss ?? {};

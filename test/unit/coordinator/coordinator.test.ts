@@ -66,7 +66,7 @@ describe('a request for a local primary', () => {
     },
   );
 
-  it('fails as not applied, with the last reason, at the deadline', () => {
+  it('fails at its deadline as not applied, with the reason for the last rejection', () => {
     workers.publish(buildRing(1, 4, 'a'));
     write();
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
@@ -150,7 +150,7 @@ describe('a request for a remote primary', () => {
     expect(readBack).toEqual([{ ...found, row, valueBytes: 1 }]);
   });
 
-  it('is never forwarded twice, even if the two rings point at each other', () => {
+  it('is never forwarded twice, even if two workers each consider the other the primary', () => {
     workers.a.replicas.record = buildRing(1, 4, 'b');
     workers.b.replicas.record = buildRing(2, 5, 'a');
     write();
@@ -214,7 +214,7 @@ describe('a request for a remote primary', () => {
     ]);
   });
 
-  it('gets a response even if the reason is too long or not printable ASCII', () => {
+  it('gets a response even if the failure reason is too long or not printable ASCII', () => {
     workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();
@@ -239,7 +239,7 @@ describe('a failover', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('gives a forwarded write an unknown outcome and retries a read when the connection closes', () => {
+  it('gives a forwarded write an unknown outcome, and retries a read, when the connection to the primary closes', () => {
     workers.publish(buildRing(1, 4, 'b'));
     write();
     read();
@@ -352,7 +352,7 @@ describe('reads that any replica can serve', () => {
   });
 });
 
-describe('admission', () => {
+describe('admission control', () => {
   it('rejects requests above the count or byte limit, and accepts them again later', () => {
     workers = new CoordinatorHarness({ maxRequests: 2, maxRequestBytes: 10 });
     workers.publish(buildRing(1, 4, 'a'));
@@ -381,7 +381,7 @@ describe('admission', () => {
     expect(written[1]).toMatchObject({ type: 'notApplied', reason: 'overloaded' });
   });
 
-  it('queues a request until the initial ring arrives', () => {
+  it('queues a request until the initial ring configuration arrives', () => {
     write();
     workers.publish(buildRing(1, 1, 'a'));
     workers.a.replicas.takeWrite().done(applied);

@@ -4,7 +4,7 @@ import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-
 import type { LocalReplicas } from '../../../node/ports.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 
-it('spreads a count of many keys over several event loop iterations', () => {
+it('counting many keys is spread over several event loop iterations', () => {
   const turns: (() => void)[] = [];
   let reads = 0;
   const readRange = (_partition: number, _epoch: number, _read: unknown, done: unknown) => {

@@ -23,14 +23,14 @@ function turnsOf(cost: number, pieces: number): number[][] {
   return turns.filter((turn) => turn.length > 0);
 }
 
-it('runs one expensive task per iteration, in order', () => {
+it('EventLoopBudget runs one expensive task per iteration, in order', () => {
   expect(turnsOf(200, 3)).toEqual([[0], [1], [2]]);
 });
 
-it('runs several tasks per iteration if they fit the budget', () => {
+it('EventLoopBudget runs several tasks per iteration if they fit the budget', () => {
   expect(turnsOf(50, 5)).toEqual([[0, 1], [2, 3], [4]]);
 });
 
-it('never defers tasks that have no cost', () => {
+it('EventLoopBudget never defers tasks that have no cost', () => {
   expect(turnsOf(0, 2_000)).toHaveLength(1);
 });

@@ -82,7 +82,7 @@ describe('a forwarded write', () => {
     expect(b.takes(earlierRun)).toBe(true);
   });
 
-  it('is accepted after the clock of the sender was set back, despite late requests from before', () => {
+  it('is accepted after the sender’s clock was set back, even if requests from before the change arrive late', () => {
     const b = new Receiver();
     b.takes(earlierRun + 5);
     b.disconnect();
@@ -93,7 +93,7 @@ describe('a forwarded write', () => {
     expect(b.takes(earlierRun + 6)).toBe(false);
   });
 
-  it('from a new boot is distinguished from a duplicate, after any number of boots', () => {
+  it('from a restarted sender is not mistaken for a duplicate, after any number of restarts', () => {
     const b = new Receiver();
     for (let run = 0; run < 10; run += 1) {
       const first = earlierRun - run * 5_000_000;

@@ -53,7 +53,7 @@ describe('a congested peer connection', () => {
     expect(workers.wire).toEqual([]);
   });
 
-  it('requests capacity again after a reconnect', () => {
+  it('asks for send capacity again after a reconnect', () => {
     write({ value: large });
     workers.disconnect();
     workers.reconnect();
@@ -63,7 +63,7 @@ describe('a congested peer connection', () => {
   });
 });
 
-it('rejects reads of large values, but not small ones, while the send queue is long', () => {
+it('a worker rejects reads of large values, but not small ones, while the send queue to the peer is long', () => {
   let bulkBytes = 0;
   workers = new CoordinatorHarness({ bulkBytesTo: () => bulkBytes });
   workers.publish(buildRing(1, 4, 'b'));
@@ -101,7 +101,7 @@ describe('a primary that receives more writes than its disks can handle', () => 
     expect(written).toEqual(Array(20).fill(applied));
   });
 
-  it('rejects writes that have been queued too long, while they are certainly not applied', () => {
+  it('rejects writes that have been queued too long, while it is still certain that they were not applied', () => {
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
     const started = workers.a.replicas.writes.length;
     expect(started).toBeLessThan(10);
@@ -125,7 +125,7 @@ describe('a primary that receives more writes than its disks can handle', () => 
   });
 });
 
-it('rejects queued writes sooner when commits are slow, but admits one to detect a recovery', () => {
+it('a primary rejects queued writes sooner when commits are slow, but admits one to detect a recovery', () => {
   const { requestDeadlineMs } = defaultLimits;
   const value = new Uint8Array(1024 * 1024);
   workers = new CoordinatorHarness();
@@ -143,7 +143,7 @@ it('rejects queued writes sooner when commits are slow, but admits one to detect
   expect(written).toEqual([]);
 });
 
-it('admits a large value with little time left if no other write is in flight', () => {
+it('a primary admits a large write shortly before its deadline if no other write is in flight', () => {
   workers = new CoordinatorHarness();
   workers.publish(buildRing(1, 4, 'a'));
   write({ value: large });

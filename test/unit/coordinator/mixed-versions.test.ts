@@ -38,7 +38,7 @@ it.each([true, false])('requests a version-only read only from a current primary
   ]);
 });
 
-it('recognizes a retry of a put that a 0.2.0 worker has sent', () => {
+it('a retry of a put is recognized even if a worker of release 0.2.0 sent the first attempt', () => {
   const operations = [
     { ...defaultOperationFields, type: 'put', key, value } as const,
     { ...defaultOperationFields, type: 'expire', key, by: 5_000 } as const,
@@ -49,7 +49,7 @@ it('recognizes a retry of a put that a 0.2.0 worker has sent', () => {
   expect(received.map(recordIdOf)).toEqual([recordIdOf({ type: 'transaction', ...fields })]);
 });
 
-it('does not forward a condition that the primary would misread', () => {
+it('a worker does not forward a condition that a primary of release 0.2.0 would misread', () => {
   const operation = () => putWithTtl({ type: 'ifNoneMatch', versions: [{ epoch: 1, seq: 1 }] });
   expect(forward(operation(), true).received).toHaveLength(1);
   expect(forward(operation(), false)).toMatchObject({

@@ -20,7 +20,7 @@ function setUp() {
   return { request, results };
 }
 
-it('responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
+it('a worker responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
   const { request, results } = setUp();
   for (let id = 0; id < 1_000; id += 1) request(id, 'number', new Uint8Array(3));
   request(1_000, 'number', new Uint8Array(4));
@@ -28,7 +28,7 @@ it('responds to a malformed RPC with unknownKind, without using up a concurrency
   expect(results()[1_000]).toBe('answered');
 });
 
-it('limits pending RPCs separately for each kind', () => {
+it('a worker limits pending peer RPCs separately for each RPC kind', () => {
   const { request, results } = setUp();
   for (let id = 0; id < 1_000; id += 1) request(id, 'change', new Uint8Array(0));
   request(1_000, 'number', new Uint8Array(4));

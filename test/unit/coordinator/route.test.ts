@@ -18,7 +18,7 @@ describe('the route to the primary', () => {
     expect(routeToPrimary(seenBy('b', []), 0, record('b'))).toEqual({ type: 'local' });
   });
 
-  it('is the peer if it is connected', () => {
+  it('is the connection to the primary’s worker if that is open', () => {
     expect(routeToPrimary(seenBy('d', ['b']), 0, record('b'))).toEqual({ type: 'peer', peer: 'b' });
   });
 

@@ -131,7 +131,7 @@ it.each([1, 4_000])(
   },
 );
 
-it('deletes dependent keys with their owner, unless the precondition fails', () => {
+it('deleting an owner key also deletes its dependent keys, unless the precondition fails', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.tie('{s}a', '{s}b');
@@ -144,7 +144,7 @@ it('deletes dependent keys with their owner, unless the precondition fails', () 
   expect(primary.tie('{s}a')).toBe('noOwner');
 });
 
-it('keeps dependent keys while the owner is renewed, and detaches one that is overwritten', () => {
+it('dependent keys are kept while their owner key is renewed, and one that is overwritten is detached', () => {
   const primary = new Primary();
   primary.open(1_000);
   primary.tie('{s}a', '{s}b');
@@ -157,7 +157,7 @@ it('keeps dependent keys while the owner is renewed, and detaches one that is ov
   expect(['{s}', '{s}a', '{s}b'].map((name) => primary.has(name))).toEqual([false, false, true]);
 });
 
-it('expires many keys that are due at once, even while the table still shows the first ones', () => {
+it('a primary expires many keys that are due at once, even before the first deletions are applied to the table', () => {
   const primary = new Primary(4_000);
   const names = Array.from({ length: 900 }, (_, at) => `{s}${at}`);
   for (let at = 0; at < names.length; at += 300)
@@ -171,7 +171,7 @@ it('expires many keys that are due at once, even while the table still shows the
   expect(names.filter((name) => primary.has(name))).toEqual([]);
 });
 
-it('tracks a dependent key that is in flight during the first scan of a new primary', () => {
+it('a new primary tracks a dependent key whose write is in flight during its first expiry scan', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.forget();
@@ -182,7 +182,7 @@ it('tracks a dependent key that is in flight during the first scan of a new prim
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
 
-it('tracks a dependent key whose write is paused for a consistent cut', () => {
+it('a primary tracks a dependent key whose write is paused for a consistent cut', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.step();
@@ -196,7 +196,7 @@ it('tracks a dependent key whose write is paused for a consistent cut', () => {
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
 
-it('a transaction that deletes an owner and observes a dependent key is rejected before any deletion', () => {
+it('a transaction that deletes an owner key and depends on one of its dependent keys is rejected before any deletion', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.tie('{s}a', '{s}b');
@@ -242,7 +242,7 @@ it.each([0, 1, 2, 3])(
   },
 );
 
-describe('an interrupted deletion of an owner', () => {
+describe('an interrupted cascading delete of an owner key', () => {
   const deletion = { ...put('{s}'), type: 'delete', value: new Uint8Array(0) } as const;
   const names = Array.from({ length: 450 }, (_, at) => `{s}${at}`);
 

@@ -85,7 +85,7 @@ const value = (result: HistoryResult | undefined) =>
     ? result.changes.map((change) => Buffer.from(change.value).toString())
     : result?.type;
 
-it('fetches a value from another voter when the primary has compacted it', () => {
+it('a history read fetches a value from another voter when the primary has compacted it', () => {
   const voters = new Voters(log, { a: 2, b: 0, c: 2 });
   for (const id of ['a', 'b', 'c']) {
     expect(value(voters.request(id, version(1)))).toEqual(['one']);
@@ -96,7 +96,7 @@ it('fetches a value from another voter when the primary has compacted it', () =>
   expect(value(voters.request('c', version(1)))).toBe('gone');
 });
 
-it('requires the primary to establish that a version was never written', () => {
+it('a history read reports that a version was never written only if the primary confirms it', () => {
   const voters = new Voters(log, { a: 0, b: 0, c: 0 });
   expect(value(voters.request('b', version(99)))).toEqual([]);
   expect(value(voters.request('b', version(3, 7)))).toEqual([]);
@@ -104,7 +104,7 @@ it('requires the primary to establish that a version was never written', () => {
   expect(value(voters.request('b', version(99)))).toBe('notApplied');
 });
 
-it('pages back to the start of the log with bounded reads, regardless of entry size', () => {
+it('a history read pages back to the start of the log with bounded reads, regardless of entry size', () => {
   const large = 'x'.repeat(300_000);
   const entries = Array.from({ length: 3_000 }, (_, at) =>
     entryOf(at + 1, at % 100 === 0 ? 'k' : 'other', at > 1_000 && at < 1_020 ? large : String(at)),
@@ -122,7 +122,7 @@ it('pages back to the start of the log with bounded reads, regardless of entry s
   expect(Math.max(...voters.reads.map(({ bytesMax }) => bytesMax))).toBeLessThanOrEqual(1024 * 1024);
 });
 
-it('reads the expiry record of a key from the partition of that key', () => {
+it('a history read reads the expiry record of a key from the partition of that key', () => {
   const partitionCount = 256;
   const requested: number[] = [];
   const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };

@@ -37,7 +37,7 @@ const metadata = { name: 'kv', namespace: 'default', uid: 'uid-kv', generation: 
 const objectOf = (text: string): ApiObject => ({ ...(JSON.parse(text) as object), metadata });
 const base = buildObservedState({ workers: [{}, {}, {}] });
 
-it('plans for any KvorumCluster without weakening its auth and TLS modes', async () => {
+it('the planner handles any fuzzed KvorumCluster without weakening its authentication and TLS modes', async () => {
   const example = exampleResource('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
   const previous = updateSpecRecord(emptySpecRecord, objectOf(JSON.stringify(example)), 1);
@@ -85,7 +85,7 @@ it.each([
   expect(await failedMutations(exampleResource(resource), check)).toEqual([]);
 });
 
-it('reads any spec record without weakening its auth mode', async () => {
+it('a fuzzed saved copy of the spec never weakens the authentication mode', async () => {
   const record = {
     ...emptySpecRecord,
     uid: 'uid-kv',
@@ -103,7 +103,7 @@ it('reads any spec record without weakening its auth mode', async () => {
   expect(failures).toEqual([]);
 });
 
-it('accepts a ring or rejects it with a reason', async () => {
+it('a fuzzed ring ConfigMap is either accepted or rejected with a reason', async () => {
   const ring = buildObservedState({ workers: [{}] }).controller?.ring;
   const document = ring && toPersistedRing(ring);
   expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(document) } }).record).toEqual(ring);
@@ -117,7 +117,7 @@ it('accepts a ring or rejects it with a reason', async () => {
   expect(failures).toEqual([]);
 });
 
-it('returns ring metadata that can be written back, or none', async () => {
+it('fuzzed ring metadata is either discarded or parsed into a form that can be written back', async () => {
   const stores = [{ id: 'a', storeId: 'b', bootCount: 1, runId: 'c', position: 1 }];
   const notes = {
     life: 'a',
@@ -133,7 +133,7 @@ it('returns ring metadata that can be written back, or none', async () => {
   expect(failures).toEqual([]);
 });
 
-it('reads any report of a test restore', async () => {
+it('any fuzzed report of a test restore can be read without an exception', async () => {
   const failures = await failedMutations({ backup: 'a', keys: 1, seconds: 1, reason: '' }, (message) => {
     const report = findTestRestoreReport([
       { status: { containerStatuses: [{ state: { terminated: { message } } }] } },
@@ -143,7 +143,7 @@ it('reads any report of a test restore', async () => {
   expect(failures).toEqual([]);
 });
 
-it('bounds the number of workers that other objects imply', () => {
+it('the planner bounds the worker count that it infers from the StatefulSet, pods and PVCs', () => {
   const statefulSet = { ...base.statefulSet, spec: { replicas: 2 ** 31 - 1 } };
   expect(planCluster({ ...base, statefulSet }).expected).toHaveLength(1_000);
   const pods = [...base.pods, { metadata: { name: 'kv-worker-999999' } }];

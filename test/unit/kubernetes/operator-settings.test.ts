@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { kubernetesSettings, validateLeaseTiming } from '../../../operator/kubernetes/settings.js';
 
-it('rejects a Lease duration that would expire before it can be renewed', () => {
+it('the operator rejects a Lease duration that would expire before it can be renewed', () => {
   const { leaderElectLeaseDurationMs, leaderElectRetryPeriodMs } = kubernetesSettings;
   const defaults = {
     leaderElectLeaseDurationMs: leaderElectLeaseDurationMs.defaultValue,

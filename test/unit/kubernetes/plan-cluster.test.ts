@@ -26,17 +26,17 @@ const replicasOf = (overrides: StateDescription) => {
   return 'replicas' in spec ? spec.replicas : undefined;
 };
 
-describe('scaling', () => {
+describe('the scaling plan for a cluster', () => {
   it('starts with the worker count in the spec', () => {
     expect(replicasOf({ spec: { workers: 5 }, workers: [], replicas: null, noRing: true })).toBe(5);
   });
 
-  it('recreates every worker that has a volume while the ring is unknown', () => {
+  it('recreates every worker that has a volume while the ring configuration is unknown', () => {
     const claims = [claim(0), claim(5), { metadata: { name: 'data-other-worker-9' } }];
     expect(replicasOf({ spec: { workers: 4 }, workers: [], replicas: null, noRing: true, claims })).toBe(6);
   });
 
-  it('does not scale down while the ring is unknown', () => {
+  it('does not scale down while the ring configuration is unknown', () => {
     const workers = [{}, {}, {}, {}, {}, {}];
     expect(replicasOf({ spec: { workers: 4 }, workers, noRing: true })).toBe(6);
   });
@@ -89,7 +89,7 @@ describe('scaling', () => {
   });
 });
 
-describe('workers', () => {
+describe('the workers in the operator’s plan', () => {
   it('use the pod IP, else the last known address, else the DNS name', () => {
     const { expected } = planCluster(
       buildObservedState({

@@ -31,7 +31,7 @@ describe('the restore source of a KvorumCluster', () => {
     expect(buildCluster({ restore }).spec.restore).toBeNull();
   });
 
-  it('has its secrets mounted in the pods only until the cluster has a ring', () => {
+  it('has its Secrets mounted in the pods only until the cluster has a ring configuration', () => {
     const before = { spec: { restore: fromBucket }, workers: [], replicas: null, noRing: true };
     const credentials = expect.objectContaining({ secret: { secretName: 'kv-backup', optional: true } });
     expect(templateOf(before).spec.volumes).toContainEqual(credentials);
@@ -43,7 +43,7 @@ describe('the restore source of a KvorumCluster', () => {
     expect(after).toEqual(templateOf({ spec: {}, workers: [{}, {}, {}, {}] }));
   });
 
-  it('changes no pod while it is unknown whether a ring exists', () => {
+  it('changes no pod while it is unknown whether a ring configuration exists', () => {
     const observation = buildObservedState({
       spec: { restore: fromBucket },
       workers: [{}, {}, {}, {}],

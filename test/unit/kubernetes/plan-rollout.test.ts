@@ -152,7 +152,7 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
     },
   ];
 
-describe('rollout', () => {
+describe('a rolling update', () => {
   it.each(rows)('$name', ({ sketch, steps, awaited, stuck = false }) => {
     const { rollout } = planCluster(buildObservedState(sketch));
     const reported = rollout.steps.map((step) => {
@@ -164,7 +164,7 @@ describe('rollout', () => {
     expect(rollout.stuck).toBe(stuck);
   });
 
-  it('asks only the marked worker to hand over its primaries', () => {
+  it('asks only the worker that is marked for restart to hand over its primaries', () => {
     const { expected } = planCluster(
       buildObservedState({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }),
     );

@@ -27,8 +27,8 @@ function statusOf(overrides: Partial<StateDescription>) {
   };
 }
 
-describe('the status', () => {
-  it('is not degraded by partitions that are settling after a planned change', () => {
+describe('the KvorumCluster status', () => {
+  it('is not degraded by partitions that are catching up after a planned change', () => {
     expect(statusOf({ underReplicated: 3, settling: 3 })).toMatchObject({
       phase: 'Running',
       replicated: '8/8',
@@ -48,7 +48,7 @@ describe('the status', () => {
     });
   });
 
-  it('reports an under-replicated partition that is not settling', () => {
+  it('reports an under-replicated partition that no planned change explains', () => {
     expect(statusOf({ underReplicated: 3, settling: 2 })).toMatchObject({
       phase: 'Repairing',
       replicated: '7/8',
@@ -76,8 +76,8 @@ describe('a restore', () => {
   });
 });
 
-describe('BackupHealthy', () => {
-  it('is false without a target, even if the last backup succeeded', () => {
+describe('the BackupHealthy condition', () => {
+  it('is false without a backup target, even if the last backup succeeded', () => {
     const backup = { ...buildObservedState({ workers: [] }).backup, state: 'good' as const };
     const observation = buildObservedState({ workers: [ready, ready, ready, ready], backup });
     const status = planStatus({ observation, ...planCluster(observation), rejections: [] });

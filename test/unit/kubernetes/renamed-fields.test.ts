@@ -119,23 +119,23 @@ const definitions = readCrds();
 describe.each(cases)('$resource with the names of release 0.2.0', ({ resource, object, parse, parsed }) => {
   const current = withCurrentNames(resource, object);
 
-  it('is not pruned by the current CRD, under either set of names', () => {
+  it('is not pruned by the current CRD, with either the old or the new field names', () => {
     for (const version of [object, current])
       expect(pruned(version as StoredObject, definitions[resource])).toEqual(version);
   });
 
-  it('keeps its meaning', () => {
+  it('has the same meaning as with the current field names', () => {
     expect(parse(object)).toMatchObject(parsed);
     expect(parse(current as ApiObject)).toEqual(parse(object));
   });
 
-  it('gets its status written under both names', () => {
+  it('gets its status written under both the old and the new field names', () => {
     const { status: { phase: _phase, ...previous } = {} } = object as { status?: { phase?: string } };
     expect(withPreviousNames(resource, current.status)).toEqual({ ...previous, ...current.status });
   });
 });
 
-describe('the spec record', () => {
+describe('the operator’s saved copy of the spec', () => {
   const objectOf = (spec: object, generation: number, schema: object) =>
     ({ metadata: { uid: 'uid', generation }, spec, status: { schema } }) as ApiObject;
   const spec = {
@@ -155,7 +155,7 @@ describe('the spec record', () => {
   });
 });
 
-it('does not apply the valid part of an invalid retention policy', () => {
+it('the operator does not apply the valid part of an invalid backup retention policy', () => {
   expect(
     parseSchedule({ spec: { retention: { daily: 1, yearly: '10' } } } as ApiObject).retention,
   ).toBeNull();

@@ -46,7 +46,7 @@ function largeRing(partitionCount: number, workerCount: number): RingRecord {
   };
 }
 
-describe('ring in a ConfigMap', () => {
+describe('the ring configuration in a ConfigMap', () => {
   it.each([
     [1, 3],
     [256, 4],

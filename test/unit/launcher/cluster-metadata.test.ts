@@ -68,7 +68,7 @@ describe('the replication factor of a data directory', () => {
 });
 
 describe('the partition count of a data directory', () => {
-  it('is fixed once data exists, but not by a start that wrote none', () => {
+  it('is fixed once data exists, but not by a launch that wrote no data', () => {
     expect(agreed({ partitions: 8 }, {})).toMatchObject({ partitions: 8 });
     expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(
       /8 partitions, which cannot be changed to 16/,

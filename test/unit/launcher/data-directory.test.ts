@@ -98,12 +98,12 @@ describe('a data directory', () => {
     },
   );
 
-  it('is rejected if cluster.json is corrupt and there is no ring', () => {
+  it('is rejected if cluster.json is corrupt and there is no ring configuration', () => {
     writeFileSync(path.join(directory, 'cluster.json'), '');
     expect(() => opened()).toThrow('cluster.json is corrupt: restore the file, or choose another directory');
   });
 
-  it('keeps a replication factor above the default if only the ring records it', () => {
+  it('keeps a replication factor above the default if only the ring configuration records it', () => {
     makeWorkers(5);
     mkdirSync(path.join(directory, 'controller'));
     const ring = { formatVersion: 3, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };

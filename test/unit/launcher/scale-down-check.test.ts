@@ -19,7 +19,7 @@ function ringOn(...partitions: number[][]): RingRecord {
 
 const firstThree = ['worker-1', 'worker-2', 'worker-3'];
 
-describe('a start with fewer workers', () => {
+describe('restarting a cluster with fewer workers', () => {
   it('is allowed while every partition keeps a majority of its voters', () => {
     expect(checkScaleDown(ringOn([1, 2, 3], [1, 2, 4], [4, 3, 2]), firstThree)).toBe('');
   });
@@ -29,7 +29,7 @@ describe('a start with fewer workers', () => {
     expect(message).toContain('--workers 3 omits worker-4, worker-5, without which 1 of 3 partitions');
   });
 
-  it('never omits one of two replicas, or the only replica', () => {
+  it('never leaves out a worker that has one of only two replicas, or the only replica', () => {
     expect(checkScaleDown(ringOn([3, 4]), firstThree)).toContain('omits worker-4');
     expect(checkScaleDown(ringOn([4]), firstThree)).toContain('omits worker-4');
   });

@@ -98,7 +98,7 @@ describe('alerts', () => {
     expect(new Set(alerts.map(({ name }) => name)).size).toBe(alerts.length);
   });
 
-  it('each have exactly one pair of firing and non-firing cases', () => {
+  it('each have exactly one test case that fires and one that does not', () => {
     expect(Object.keys(cases).sort()).toEqual(alerts.map(({ name }) => name).sort());
   });
 
@@ -155,7 +155,7 @@ describe('alerting rules with shortened durations', () => {
   const fast = scaleRuleDurations(buildRulesFile(alertGroups), 60, 5);
   const slow = buildRulesFile(alertGroups);
 
-  it('differ only in range, offset and for durations', () => {
+  it('differ from the originals only in their range, `offset` and `for` durations', () => {
     const withoutDurations = (text: string) => text.replace(/\[\w+\]|offset \w+/g, '');
     fast.groups.forEach((group, index) => {
       const same = slow.groups[index]?.rules ?? [];

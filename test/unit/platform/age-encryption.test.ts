@@ -35,7 +35,7 @@ async function read(file: Uint8Array, keys = identities, bytes = 50_000): Promis
   return Buffer.concat(parts);
 }
 
-describe('an age file', () => {
+describe('a file encrypted with age', () => {
   it.each([0, 1, pieceBytes - 1, pieceBytes, pieceBytes + 1, 3 * pieceBytes, 200_001])(
     'round-trips %d bytes',
     async (length) => {
@@ -102,7 +102,7 @@ describe('an age file', () => {
   });
 });
 
-describe('an age key', () => {
+describe('an age encryption key', () => {
   it('is read from a file with comments', async () => {
     const generated = await generateAgeKeyPair();
     expect(parseAgeIdentities(`# created: today\r\n\n  ${generated.identity}\r\n`)).toEqual([

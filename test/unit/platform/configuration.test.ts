@@ -62,7 +62,7 @@ describe('readConfiguration', () => {
     expect(other.format).toBe('json');
   });
 
-  it('accepts each limit by its long and short name', () => {
+  it('accepts each limit by its long and its short name', () => {
     expect(limitsFromSettings(valuesOf([])).limits).toEqual(defaultLimits);
     for (const name of ['--replacement-delay', '--replacement-delay-ms']) {
       expect(valuesOf([name, '7s']).replacementDelayMs).toBe(7_000);

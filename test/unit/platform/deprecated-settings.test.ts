@@ -46,7 +46,7 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
   const [name = ''] = configFileKeys(key);
   const values = { [key]: setting?.parse(text) };
 
-  it('is accepted under its deprecated flag, variable and file key, with a warning', () => {
+  it('the setting is accepted under its deprecated flag, environment variable and file key, with a warning', () => {
     expect(values[key]).not.toEqual(setting?.defaultValue);
     for (const old of configFileKeys(deprecated.key)) {
       expect(read(setting?.placeholder === '' ? [flagName(old)] : [flagName(old), oldText])).toMatchObject({
@@ -65,14 +65,14 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
     }
   });
 
-  it('is passed to pods under both names, which causes no warning', () => {
+  it('the setting is passed to pods under both its current and its deprecated name, which causes no warning', () => {
     const variables = withDeprecatedVariables({ [environmentName(name)]: text });
     expect(variables[environmentName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
     expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });
   });
 });
 
-it('rejects different values for the current and the deprecated name', () => {
+it('different values under the current and the deprecated name of a setting are rejected', () => {
   expect(read([], { KVORUM_WAIT_FOR_ACCESS: 'true', KVORUM_WAIT_FOR_ACCESS_POLICY: 'false' })).toEqual({
     type: 'wrong',
     problems: [
@@ -81,7 +81,7 @@ it('rejects different values for the current and the deprecated name', () => {
   });
 });
 
-it('lets a deprecated flag override a current variable', () => {
+it('a deprecated flag overrides an environment variable that has the current name', () => {
   expect(read(['--no-local-door'], { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' })).toMatchObject({
     values: { allowUnauthenticatedLoopback: false },
   });

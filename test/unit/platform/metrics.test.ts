@@ -38,7 +38,7 @@ describe('Metrics', () => {
     expect(text).toContain('# TYPE kvorum_drops_total counter\nkvorum_drops_total 7');
   });
 
-  it('exports a histogram from its Distribution', async () => {
+  it('exports a histogram from the bucket counts of its Distribution object', async () => {
     const metrics = new Metrics();
     const short = new BucketHistogram([0.1, 1]);
     const declaration = histogram('kvorum_wait_seconds', 'Waits.', [0.1, 1], { kind: ['short', 'long'] });

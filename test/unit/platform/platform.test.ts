@@ -43,7 +43,7 @@ describe('EndOfTick', () => {
     expect(order).toEqual(['work', 'more work', 'flush']);
   });
 
-  it('runs last callbacks after all flushes, and then flushes their output', async () => {
+  it('runs the callbacks registered to run last after all flushes, and then flushes their output', async () => {
     const endOfTick = new EndOfTick();
     const order: string[] = [];
     endOfTick.last(() => {
@@ -192,7 +192,7 @@ describe('Shutdown', () => {
     ]);
   });
 
-  it('exits immediately on a later second signal', async () => {
+  it('exits immediately if a second signal arrives some time after the first', async () => {
     const { logger } = linesLogger();
     const codes: number[] = [];
     let now = 0;

@@ -30,7 +30,7 @@ describe('without a trace endpoint', () => {
     expect(await startTracer({ endpoint: null, ratio: 1, service: 's', instance: 'i' })).toBeNull();
   });
 
-  it('OpenTelemetry is not loaded, unlike with an endpoint', () => {
+  it('OpenTelemetry is not loaded, although it is when an endpoint is set', () => {
     const module = path.resolve(import.meta.dirname, '../../../platform/traces/start-tracer.js');
     const program = `
       import { createRequire } from 'node:module';

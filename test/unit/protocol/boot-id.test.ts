@@ -9,7 +9,7 @@ import {
   localCapabilities,
 } from '../../../core/protocol/model/boot-id.js';
 
-describe('the run ID', () => {
+describe('the boot ID of a worker', () => {
   it('encodes the deployment ID and capabilities', () => {
     const runId = formatBootId('3f9c', 'd7c1-77', ['cfg']);
     expect(runId).toBe('3f9c.@d7c1-77.orders.format2.ask.backup.acl.cfg');

@@ -92,7 +92,7 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
 };
 
 describe.each(Object.entries(messages))('%s', (_type, message) => {
-  it('encodes like the schema-based codec and round-trips', () => {
+  it('the hand-optimized codec encodes like the schema-based codec and round-trips', () => {
     fc.assert(
       fc.property(message, (sent) => {
         const written = encode(peerMessageCodec, sent);
@@ -103,7 +103,7 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
     );
   });
 
-  it('handles corrupt and truncated input like the schema-based codec', () => {
+  it('the hand-optimized codec handles corrupt and truncated input like the schema-based codec', () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const written = encode(peerMessageCodec, sent);

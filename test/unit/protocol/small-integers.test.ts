@@ -32,7 +32,7 @@ const entry = encodeEntry(
   checksum,
 );
 
-describe('small integer representation', () => {
+describe('V8’s small integer representation', () => {
   it('is distinguishable from a float, and is produced by toSmallInteger', () => {
     const [float = 0] = Float64Array.of(7);
     expect(isSmall(7)).toBe(true);

@@ -23,7 +23,7 @@ function committed(
 }
 
 describe('committed entries', () => {
-  it('are batched for up to the apply delay', () => {
+  it('are batched for up to the configured delay before they are applied to the table', () => {
     const a = committed(1, { applyDelayMs: 2_000 });
     a.pass(2_000 - tickIntervalMs);
     expect(a.applied).toHaveLength(0);
@@ -31,7 +31,7 @@ describe('committed entries', () => {
     expect(a.applied).toHaveLength(1);
   });
 
-  it('are applied earlier when the wall-clock slot of the worker comes first', () => {
+  it('are applied earlier when the worker’s time slot in the staggered schedule comes first', () => {
     const a = new ScriptedWorker({}, { applyDelayMs: 2_000 });
     a.serve(epoch);
     // The clock started at the beginning of one of this worker's apply slots.

@@ -24,7 +24,7 @@ function follow(a: ScriptedWorker, commitSeq: number, entries: Entry[]): void {
   a.settle();
 }
 
-describe('a replica at the apply lag byte limit', () => {
+describe('a replica at its limit of unapplied bytes', () => {
   it('rejects entries until the backlog is applied, each time it reaches the limit', () => {
     const a = new ScriptedWorker();
     for (let round = 0; round < 3; round += 1) {
@@ -50,7 +50,7 @@ describe('a replica at the apply lag byte limit', () => {
   });
 });
 
-it('rejects large values but accepts small ones while the apply lag exceeds half the limit', () => {
+it('a replica rejects large values but accepts small ones while its unapplied bytes exceed half the limit', () => {
   const a = new ScriptedWorker();
   for (let at = 1; at <= count / 2; at += 1) follow(a, 0, [large(at)]);
   a.serve(2);

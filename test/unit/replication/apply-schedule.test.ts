@@ -26,8 +26,8 @@ function turnsWithin(id: string, ring: RingRecord | null): number[] {
   return found;
 }
 
-describe('the staggered apply schedule', () => {
-  it('gives each worker one slot per period, evenly spaced', () => {
+describe('the staggered schedule for applying log entries', () => {
+  it('gives each worker one time slot per period, evenly spaced', () => {
     const ids = ['c', 'a', 'd', 'b'];
     const ring = ringOf(...ids);
     const times = ids.flatMap((id) => turnsWithin(id, ring)).sort((a, b) => a - b);
@@ -36,12 +36,12 @@ describe('the staggered apply schedule', () => {
     expect(gaps).toEqual([500, 500, 500]);
   });
 
-  it('gives a slot to a worker that is not a member or has no ring', () => {
+  it('gives a time slot even to a worker that is not a member or has no ring configuration', () => {
     expect(turnsWithin('x', ringOf('a', 'b'))).toHaveLength(1);
     expect(turnsWithin('a', null)).toHaveLength(1);
   });
 
-  it('adapts when the ring changes', () => {
+  it('adapts when the ring configuration changes', () => {
     const turns = new ApplySchedule('b', everyMs);
     const wall = 1_700_000_001_000;
     expect(turns.at(wall, ringOf('a', 'b'))).toBe(turns.at(wall, ringOf('b')) + 1);

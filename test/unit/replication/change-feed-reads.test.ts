@@ -25,14 +25,14 @@ it.each([
   expect(isLogRetainedFrom(log, position)).toBe(can);
 });
 
-it('resumes from an overwritten entry when position-matches-epoch is disabled', () => {
+it('a watch wrongly resumes from an overwritten log entry when the safety rule position-matches-epoch is disabled', () => {
   disableRule('position-matches-epoch');
   expect(isLogRetainedFrom(log, { epoch: 2, seq: 3 })).toBe(true);
 });
 
 afterEach(enableAllRules);
 
-it('returns only committed entries to historical reads, such as those of a backup', () => {
+it('historical log reads, such as those of a backup, return only committed entries', () => {
   const tail = entries(1, 1, 3);
   const epochs = [{ epoch: 1, firstSeq: 1 }];
   const found = { syncedEpoch: 1, epochStarts: epochs, lastSeq: 3, baseSeq: 0, commitSeq: 1, appliedSeq: 0 };

@@ -65,7 +65,7 @@ describe('a primary whose monotonic and wall clocks both paused', () => {
     expect(a.replica.leader?.peers.get('b')?.leaseUntil).toBe(-Infinity);
   });
 
-  it('drops the read lease from a follower that disconnects', () => {
+  it('drops the read lease granted by a follower that disconnects', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs });

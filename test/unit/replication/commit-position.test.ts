@@ -55,7 +55,7 @@ describe('a commit position from a new epoch', () => {
   });
 });
 
-it('a primary still waits for a quorum after seeing a commit position that every replica lost', () => {
+it('a primary still waits for a quorum after it has seen a commit position whose entries every replica has lost', () => {
   const a = backup();
   a.settle();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
@@ -69,7 +69,7 @@ it('a primary still waits for a quorum after seeing a commit position that every
   expect(outcome).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 4 } }]);
 });
 
-it('a follower applies no uncommitted entry after seeing a commit position that every replica lost', () => {
+it('a follower applies no uncommitted entry after it has seen a commit position whose entries every replica has lost', () => {
   const a = backup();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 4, commitSeq: 3 }));

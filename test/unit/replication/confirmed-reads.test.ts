@@ -12,7 +12,7 @@ function leased(reads: 'lease' | 'quorum'): ScriptedWorker {
   return a;
 }
 
-describe('a primary in the confirmed read mode', () => {
+describe('a primary that confirms each read with a quorum', () => {
   it('responds to reads only after a follower acknowledges a later request', () => {
     const a = leased('quorum');
     const responses = [a.startRead('x'), a.startRead('y'), a.startRead('z')];
@@ -28,7 +28,7 @@ describe('a primary in the confirmed read mode', () => {
     expect(a.worker.stats).toMatchObject({ readsByLease: 0, readsByRound: 3 });
   });
 
-  it('also confirms writes that append no log entry', () => {
+  it('also gets a quorum’s confirmation for writes that append no log entry', () => {
     const a = leased('quorum');
     const outcomes = a.remove('never there');
     expect(outcomes).toEqual([]);

@@ -12,7 +12,7 @@ const log = [entry(1, 1), entry(1, 2), entry(1, 3)];
 
 afterEach(enableAllRules);
 
-describe('a replica that is removed from the ring', () => {
+describe('a replica that is removed from the ring configuration', () => {
   function leftOut(commitSeq = 3): ScriptedWorker {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run-b' });
@@ -40,7 +40,7 @@ describe('a replica that is removed from the ring', () => {
     }
   });
 
-  it('is retained if the primary lacks committed entries, as after accepted data loss', () => {
+  it('is retained if the primary lacks committed entries, as after a confirmed data loss', () => {
     const a = leftOut();
     const order = { type: 'remove', storeId: 'store-a', runId: 'run', items: [{ partition: 0, epoch: 2 }] };
     a.worker.controllerRequest('c', order as ControlRequestOf<'remove'>);
@@ -68,7 +68,7 @@ describe('a replica that is removed from the ring', () => {
     expect(a.dropped).toEqual(dropped);
   });
 
-  it('has its log compared by the primary', () => {
+  it('has its log compared with the primary’s log', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
     a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });

@@ -34,7 +34,7 @@ function outcomeOf(a: ScriptedWorker, key: string): string | undefined {
 }
 
 describe('a primary that is low on disk space', () => {
-  it('rejects writes while free space is below the reserve, but still persists promises', () => {
+  it('rejects writes while free space is below the reserve, but still persists epoch promises', () => {
     const a = serving();
     measure(a, reserve);
     expect(outcomeOf(a, 'before')).toBeUndefined();
@@ -64,10 +64,10 @@ describe('a primary that is low on disk space', () => {
   });
 });
 
-describe('a primary in delete-only mode', () => {
+describe('a primary that accepts only deletes because its disk is nearly full', () => {
   const little = 0.75 * reserve;
 
-  it('accepts only deletes, until free space falls further', () => {
+  it('keeps accepting deletes until free space falls further', () => {
     const a = holdingOld();
     measure(a, little);
     expect(outcomeOf(a, 'new')).toBe('full');
@@ -133,7 +133,7 @@ describe('deletes while new keys are rejected', () => {
     return outcomes;
   };
 
-  it('are replicated to followers that are low on space, which were skipped before', () => {
+  it('are also replicated to followers that are low on space and were skipped for earlier writes', () => {
     const a = holdingOld();
     a.sent.length = 0;
     a.from('b', { type: 'disk', full: true });
@@ -204,7 +204,7 @@ describe('log compaction', () => {
 });
 
 describe('a burst of writes', () => {
-  it('cannot exhaust the reserve between two disk measurements', () => {
+  it('cannot exhaust the disk space reserve between two measurements of free space', () => {
     const a = serving();
     measure(a, reserve + 300);
     const outcomes = ['one', 'two', 'three', 'four'].map((key) => outcomeOf(a, key));
@@ -269,7 +269,7 @@ describe('a primary with a follower that rejects entries', () => {
     a.settle();
   }
 
-  it('pauses replication to it, then resends from its last entry at the next heartbeat', () => {
+  it('pauses replication to that follower, then resends from the follower’s last entry at the next heartbeat', () => {
     const a = serving();
     write(a, 1);
     const [{ previousSeq, round } = { previousSeq: NaN, round: NaN }] = entriesTo(a, 'b');
@@ -287,7 +287,7 @@ describe('a primary with a follower that rejects entries', () => {
     expect(more).toEqual([]);
   });
 
-  it('sends it a small probe batch, and the rest once that is acknowledged', () => {
+  it('sends the follower a small probe batch, and the remaining entries once that is acknowledged', () => {
     const a = serving();
     write(a, 1_000);
     const [{ previousSeq, round } = { previousSeq: NaN, round: NaN }] = entriesTo(a, 'b');
@@ -302,7 +302,7 @@ describe('a primary with a follower that rejects entries', () => {
     expect(entriesTo(a, 'b').flatMap(({ entries }) => entries)).toHaveLength(1_000 - tried);
   });
 
-  it('sends it no entries while it reports a full disk, and all of them afterwards', () => {
+  it('sends no entries while the follower reports a full disk, and all of them afterwards', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     write(a, 3);
@@ -372,7 +372,7 @@ describe('a follower with a full disk', () => {
     expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 1 }]);
   });
 
-  it('notifies a peer that connects later', () => {
+  it('reports its full disk to a peer that connects later', () => {
     const a = new ScriptedWorker();
     measure(a, 0);
     a.sent.length = 0;
@@ -380,7 +380,7 @@ describe('a follower with a full disk', () => {
     expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);
   });
 
-  it('accepts entries while part of the reserve is free', () => {
+  it('accepts entries while part of the disk space reserve is still free', () => {
     const a = new ScriptedWorker();
     measure(a, 0.75 * reserve);
     expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);

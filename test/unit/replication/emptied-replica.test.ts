@@ -7,7 +7,7 @@ import { ScriptedWorker } from './harness.js';
 
 const emptied = { syncedEpoch: 0, epochStarts: [], lostLog: true };
 
-it('requests a snapshot transfer, because its table has rows that its log does not cover', () => {
+it('a replica whose corrupt log was cleared requests a snapshot transfer, because its log no longer covers its rows', () => {
   const a = new ScriptedWorker(emptied);
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
   a.settle();
@@ -32,7 +32,7 @@ it.each([
   expect(a.replica).toMatchObject({ log: { syncedEpoch }, lostLog: syncedEpoch === 0 });
 });
 
-it('is deleted only on a command from the controller', () => {
+it('a replica whose corrupt log was cleared is deleted only on a command from the controller', () => {
   const a = new ScriptedWorker(emptied);
   a.worker.controllerConnected('controller', 'controller');
   a.publish({

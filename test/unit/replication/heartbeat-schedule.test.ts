@@ -52,7 +52,7 @@ describe('heartbeats of an idle worker', () => {
     expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatIntervalMs);
   });
 
-  it('resend the local store report on reportAll, because the first may have been lost', () => {
+  it('resend the local store report when the controller asks for a full report, because the first may have been lost', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', formatBootId('run', '', []));
     a.pass(4 * heartbeatIntervalMs);

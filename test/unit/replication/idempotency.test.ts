@@ -69,7 +69,7 @@ const schedules = {
   'in the table': (primary: Primary, all: WriteOperation[]) => all.flatMap((one) => primary.submit(one)),
 };
 
-it('uses test inputs that have the same CRC-32', () => {
+it('the two keys that the checksum collision tests use have the same CRC-32', () => {
   expect(crc32(first)).toBe(crc32(second));
 });
 
@@ -100,7 +100,7 @@ describe.each(Object.entries(schedules))('an idempotency record %s', (_name, run
   });
 });
 
-describe('during a rolling upgrade', () => {
+describe('idempotency on a primary during a rolling upgrade', () => {
   const operation = operationOf('plain', 'a');
   const unscoped = { idempotencyKey, digest: requestDigest(operation, crc32) };
 
@@ -113,7 +113,7 @@ describe('during a rolling upgrade', () => {
     expect(primary.lastRecord).toMatchObject(unscoped);
   });
 
-  it('replays unscoped records, and writes scoped ones once every worker is upgraded', () => {
+  it('replays records that are not scoped to a key, and writes key-scoped records once every worker is upgraded', () => {
     const primary = new Primary();
     primary.connect('c', 'previous');
     primary.submit(operation);
@@ -122,7 +122,7 @@ describe('during a rolling upgrade', () => {
     expect(primary.submit(operation, ...later)).toEqual(['replayed', 'applied', 'applied']);
   });
 
-  it('prefers a scoped record to an unscoped record of another key', () => {
+  it('prefers a record that is scoped to the key over an unscoped record of another key', () => {
     const primary = new Primary();
     primary.submit(operation);
     primary.connect('c', 'previous');

@@ -70,8 +70,8 @@ function deadLetter(queue: Queue): string {
   return queue.jobIn(queue.release(queue.claim(30_000, { maxAttempts: 1 }) ?? '')) ?? 'not dead-lettered';
 }
 
-describe('the attempt count', () => {
-  it('counts releases, delays and expired claims, also on a new primary', () => {
+describe('the delivery attempt count of a job', () => {
+  it('includes releases, delayed releases and expired claims, even after a change of primary', () => {
     const queue = new Queue();
     const job = queue.append();
     const failures = [
@@ -91,7 +91,7 @@ describe('the attempt count', () => {
     expect([queue.claim(), queue.attempt]).toEqual([job, 4]);
   });
 
-  it('survives a renewal, together with the policy', () => {
+  it('survives a renewal of the claim, together with the retry policy', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim(1_000, { maxAttempts: 1 });
@@ -144,8 +144,8 @@ describe('the attempt count', () => {
   });
 });
 
-describe('backoff', () => {
-  it('doubles up to the limit of the claim', () => {
+describe('the retry backoff of a job', () => {
+  it('doubles up to the maximum that the claim request specifies', () => {
     const queue = new Queue();
     const job = queue.append();
     const delays = [1, 2, 3, 4].map(() => {
@@ -159,15 +159,15 @@ describe('backoff', () => {
     expect(delays).toEqual([300, 600, 1_200, 1_500]);
   });
 
-  it('is finite for any attempt, and a malformed policy is the default', () => {
+  it('is finite for any attempt number, and uses the default policy if the stored one is malformed', () => {
     expect(backoffMs({ ...defaultRetryPolicy, retryAfterMs: 0 }, 5_000)).toBe(0);
     expect(backoffMs(defaultRetryPolicy, 5_000)).toBe(900_000);
     expect(decodeRetryPolicy(flag)).toEqual(defaultRetryPolicy);
   });
 });
 
-describe('append', () => {
-  it('delays a job, which cannot be renewed and keeps its place', () => {
+describe('enqueueing a job', () => {
+  it('can delay a job, which then cannot be renewed and keeps its position in the queue', () => {
     const queue = new Queue();
     const delayed = queue.jobIn(queue.do({ type: 'append', by: 1_000 })) ?? '';
     const at = queue.dueAt();
@@ -217,7 +217,7 @@ describe('the dead-letter queue', () => {
     },
   );
 
-  it('is skipped by an enclosing queue, and can be consumed as a queue', () => {
+  it('is skipped by a queue whose prefix contains it, and can itself be consumed as a queue', () => {
     const queue = new Queue();
     queue.append();
     const dead = deadLetter(queue);
@@ -251,7 +251,7 @@ describe('the dead-letter queue', () => {
     expect([queue.claim(), queue.attempt]).toEqual([job, 1]);
   });
 
-  it("keeps a job's expiry time in both directions", () => {
+  it('keeps a job’s expiry time when the job is dead-lettered and when it is redriven', () => {
     const queue = new Queue();
     const job = `${name}own`;
     queue.transact([operation('put', job), operation('expire', job, { by: 600_000 })]);
@@ -265,7 +265,7 @@ describe('the dead-letter queue', () => {
     expect(leftMs(job)).toBe(inDeadLetters);
   });
 
-  it('leaves a dependent key in the queue, with the maximum backoff', () => {
+  it('does not take a job that is a dependent key, which stays in its queue with the maximum backoff', () => {
     const queue = new Queue();
     const job = `${name}own`;
     queue.put('{jobs}:owner');

@@ -37,7 +37,7 @@ describe('a primary whose log file is locked by another process', () => {
     expect(a.worker.isDiskFull()).toBe(false);
   });
 
-  it('persists only the latest ring once the log is writable again', () => {
+  it('persists only the latest ring configuration once the log is writable again', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.settle();

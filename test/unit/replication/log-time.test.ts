@@ -13,7 +13,7 @@ function timeOfWrite(worker: ScriptedWorker): number {
   return latest === undefined ? NaN : entryLogTime(latest);
 }
 
-describe('log time', () => {
+describe('the clock that timestamps log entries', () => {
   it('starts at the wall clock time and ignores later wall clock jumps', () => {
     const worker = new ScriptedWorker();
     worker.serve(2);
@@ -56,7 +56,7 @@ describe('log time', () => {
     expect(timeOfWrite(worker)).toBe(8_000);
   });
 
-  it('does not advance by the delay of a late tick', () => {
+  it('does not advance by the delay of a late timer tick', () => {
     const worker = new ScriptedWorker();
     worker.serve(2);
     const first = timeOfWrite(worker);

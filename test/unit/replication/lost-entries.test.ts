@@ -26,7 +26,7 @@ describe('a follower that lost entries it acknowledged in the current epoch', ()
     expect(progress).toMatchObject({ synced: true, matchSeq: 3, state: 'inSync' });
   });
 
-  it('is not suspected of data loss when it then requests subsequent entries', () => {
+  it('is not suspected of data loss when it afterwards requests the following entries', () => {
     const a = written(3);
     a.from('b', a.reportMessage(2, {}), a.ackMessage(2, 3));
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
@@ -109,7 +109,7 @@ describe('heartbeats to the controller', () => {
     expect(reported(a)).toEqual([true]);
   });
 
-  it('report a follower as in sync again after a sub-tick disconnect was reported', () => {
+  it('report a follower as in sync again after a reported disconnect that was shorter than a timer tick', () => {
     const a = reporting();
     const b = { id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' };
     a.worker.peerDisconnected('b');

@@ -25,7 +25,7 @@ function changed(ring: RingRecord, change: Partial<RingRecord> = {}): PeerMessag
   return { type: 'ring', payload: encodeRing({ ...ring, version: ring.version + 10, ...change }) };
 }
 
-describe('a worker that is not a ring member', () => {
+describe('a worker that is not a member of the ring configuration', () => {
   const orders: [string, (a: ScriptedWorker, ring: RingRecord) => PeerMessage][] = [
     ['a newer ring', (_a, ring) => changed(ring)],
     [
@@ -58,7 +58,7 @@ describe('a worker that is not a ring member', () => {
     expect(a.worker.ring()?.version).toBe(ring.version + 20);
   });
 
-  it('is sent the ring, and may supply the initial ring to a worker that has none', () => {
+  it('is sent the ring configuration, and may supply the initial one to a worker that has none', () => {
     const { a, ring } = settled();
     a.from('x', { type: 'ringVersion', version: 0 });
     expect(a.take('x', 'ring')).toHaveLength(1);
@@ -85,7 +85,7 @@ describe('an out-of-range epoch', () => {
     expect([a.replica.promisedEpoch, a.worker.stats.outOfRangeEpochs]).toEqual([2, 1]);
   });
 
-  it('is rejected from a leader and in a ring', () => {
+  it('is rejected in a message from a leader and in a ring configuration', () => {
     const { a, ring } = settled();
     a.from('b', a.appendMessage({ epoch: impossible, previousSeq: 0, commitSeq: 0 }));
     a.from('b', changed(ring, { epochCounter: impossible }));
@@ -96,7 +96,7 @@ describe('an out-of-range epoch', () => {
     expect(a.worker.stats.outOfRangeEpochs).toBe(3);
   });
 
-  it('has an equivalent for boot counts: a peer with an out-of-range count is ignored', () => {
+  it('is handled like an out-of-range boot count, for which the peer is ignored', () => {
     const { a } = settled();
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: impossible, runId: 'run' });
     a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
@@ -106,7 +106,7 @@ describe('an out-of-range epoch', () => {
     expect(a.replica.promisedEpoch).toBe(3);
   });
 
-  it('is accepted once a ring from the controller includes it, regardless of the local clock', () => {
+  it('is accepted once a ring configuration from the controller includes it, regardless of the local clock', () => {
     const { a, ring } = settled();
     // The local clock shows February 2026, while the rest of the cluster is in December.
     a.suspendedMs = Date.UTC(2026, 1, 1) - 1_700_000_000_000;

@@ -31,13 +31,13 @@ const sync = (cutTo: number, seqs: number[], copy: SyncCommand['snapshot'] = nul
 
 const epochsOf = (log: PartitionLog) => log.tail.map(({ epoch }) => epoch);
 
-it('rejects an entry that would leave a gap', () => {
+it('the partition log rejects an entry that would leave a gap', () => {
   const log = logWith(2);
   expect(() => log.append(entry(1, 4))).toThrow('an appended entry must directly follow the log');
   expect(log.lastSeq).toBe(2);
 });
 
-it('never truncates applied entries', () => {
+it('the partition log never truncates applied entries', () => {
   const log = logWith(3);
   applyAll(log, 2);
   expect(() => log.truncate(1)).toThrow('applied entries must not be truncated');
@@ -45,7 +45,7 @@ it('never truncates applied entries', () => {
   expect(log).toMatchObject({ lastSeq: 2, appliedSeq: 2 });
 });
 
-it('applies only entries that are both committed and durable', () => {
+it('the partition log applies only entries that are both committed and durable', () => {
   const log = logWith(3);
   log.markCommitted(3);
   log.markDurable(2);
@@ -53,7 +53,7 @@ it('applies only entries that are both committed and durable', () => {
   expect(() => log.startApply(3)).toThrow('only committed, durable entries may be applied');
 });
 
-it('reverts to the durable state if a sync fails', () => {
+it('the partition log reverts to its durable state if a log sync fails', () => {
   const log = logWith(3);
   log.markDurable(3);
   log.sync(sync(1, [2]));
@@ -63,7 +63,7 @@ it('reverts to the durable state if a sync fails', () => {
   expect(log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
 });
 
-it('keeps entries that were persisted after a failed sync', () => {
+it('the partition log keeps entries that were persisted after a failed sync', () => {
   const log = logWith(3);
   log.markDurable(3);
   log.sync(sync(3, [], { number: 7, atSeq: 3 }));
@@ -74,7 +74,7 @@ it('keeps entries that were persisted after a failed sync', () => {
   expect(log.lastSeq).toBe(4);
 });
 
-it('keeps applied entries in memory while a sync can still fail', () => {
+it('the partition log keeps applied entries in memory while a sync can still fail', () => {
   const log = logWith(3);
   applyAll(log, 2);
   const command = sync(3, []);
@@ -87,7 +87,7 @@ it('keeps applied entries in memory while a sync can still fail', () => {
   expect(log.durable).toMatchObject({ syncedEpoch: 2, lastSeq: 3 });
 });
 
-it('starts at the snapshot position after a snapshot is installed', () => {
+it('the partition log starts at the snapshot position after a snapshot is installed', () => {
   const log = logWith(3);
   const command = sync(9, [10], { number: 7, atSeq: 9 });
   log.sync(command);
@@ -99,14 +99,14 @@ it('starts at the snapshot position after a snapshot is installed', () => {
   expect(log.slice(9)).toHaveLength(1);
 });
 
-it('lowers the commit position when a new epoch overwrites entries', () => {
+it('the partition log lowers the commit position when a new epoch overwrites entries', () => {
   const log = logWith(3);
   log.markCommitted(3);
   log.sync(sync(1, []));
   expect(log.commitSeq).toBe(1);
 });
 
-it('compacts only entries that a table checkpoint covers', () => {
+it('the partition log compacts only entries that a table checkpoint covers', () => {
   const log = logWith(4);
   applyAll(log, 4);
   log.markCheckpointed(2);

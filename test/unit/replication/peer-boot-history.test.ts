@@ -8,7 +8,7 @@ function run(storeId: string, bootCount: number) {
 }
 
 describe('a worker that reconnects with an earlier local store', () => {
-  it('is sent the latest boot in which that store voted, even after another store has connected', () => {
+  it('is told the latest boot in which that store voted, even if the worker has used another store in between', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('store-b', 5));
@@ -33,7 +33,7 @@ describe('a worker that reconnects with an earlier local store', () => {
   });
 });
 
-describe('acknowledged positions', () => {
+describe('acknowledged log positions', () => {
   it('are tracked separately for each local store of a worker', () => {
     const a = new ScriptedWorker();
     a.serve(2);

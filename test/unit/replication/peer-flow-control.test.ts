@@ -66,7 +66,7 @@ describe('replicas that wait for send queue capacity', () => {
     expect(share.take(first, 1, 1)).toBe(true);
   });
 
-  it('account for bytes already submitted in the same step', () => {
+  it('account for bytes that were already submitted in the same processing step', () => {
     const share = new PeerFlowControl(() => 0);
     expect(share.take(createReplica(1), muchBytes, 5)).toBe(true);
     expect(share.take(createReplica(2), 1, 5)).toBe(false);

@@ -106,7 +106,7 @@ describe('an access policy loaded from disk', () => {
   });
 });
 
-it('sends the access policy once to a peer that lacks it', () => {
+it('a worker sends the access policy once to a peer that lacks it', () => {
   const { a, fromController } = started(null);
   expect(a.take('b', 'accessVersion')).toEqual([]);
   fromController(5);

@@ -21,7 +21,7 @@ describe('a worker with quarantined local stores', () => {
     expect(a.worker.quarantine).toEqual({ count: 2, bytes: 30_000, retainedCount: 1, retainedBytes: 10_000 });
   });
 
-  it('deletes one only on a valid command, and never a retained one', () => {
+  it('deletes a quarantined store only on a valid command, and never one that is marked as retained', () => {
     const a = new ScriptedWorker();
     a.diskMeasured({ freeBytes: 1_000, quarantined });
     const order = (number: number, change = {}) =>
@@ -92,7 +92,7 @@ describe('a local store on a stale disk', () => {
     expect(a.storeReports.at(-1)).toMatchObject({ distrustReason: '', votes: true });
   });
 
-  it('stays ineligible to vote when a different boot or local store is trusted', () => {
+  it('stays ineligible to vote when the controller declares a different boot or local store trusted', () => {
     const a = distrusted();
     const others = [
       { ...own, runId: 'an earlier run' },

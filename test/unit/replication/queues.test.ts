@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals';
 import { Random } from '../../simulation/random.js';
 import { name, plain, Queue } from './queue-primary.js';
 
-describe('a queue', () => {
+describe('a job queue', () => {
   it('delivers jobs in FIFO order, each to one consumer', () => {
     const queue = new Queue();
     const jobs = [queue.append(), queue.append(), queue.append()];
@@ -12,7 +12,7 @@ describe('a queue', () => {
     expect([queue.claim(), queue.claim(), queue.claim(), queue.claim()]).toEqual([...jobs, undefined]);
   });
 
-  it('preserves applied and unapplied claims across a failover', () => {
+  it('preserves job claims across a failover, whether or not they were applied to the table', () => {
     const queue = new Queue();
     const jobs = [queue.append(), queue.append(), queue.append()];
     queue.claim();
@@ -22,7 +22,7 @@ describe('a queue', () => {
     expect(queue.claim()).toBe(jobs[2]);
   });
 
-  it('caches nothing for a request that arrives before the new primary serves', () => {
+  it('caches no queue state for a request that arrives before the new primary is serving', () => {
     const queue = new Queue();
     queue.append();
     queue.apply();

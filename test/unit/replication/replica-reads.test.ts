@@ -46,7 +46,7 @@ describe('a follower with unapplied entries', () => {
     expect(a.readHere(key, { epoch: 1, seq: 3 })).toMatchObject([{ type: 'notApplied' }]);
   });
 
-  it('returns the same value during and after apply', () => {
+  it('returns the same value while and after the entries are applied', () => {
     const a = backup(3);
     expect(a.readHere(key)).toMatchObject(found(2));
     a.pass(longApplyDelay.applyDelayMs);
@@ -78,7 +78,7 @@ describe('a follower with unapplied entries', () => {
   });
 });
 
-describe('a follower of a leader that the ring has not confirmed', () => {
+describe('a follower of a leader that the ring configuration has not confirmed', () => {
   it('becomes increasingly stale, because that leader may lack acknowledged writes', () => {
     const a = backup(3);
     for (let passed = 0; passed < 1_000; passed += 100) {

@@ -22,7 +22,7 @@ function staging(): ScriptedWorker {
 }
 
 describe('a learner that is removed during a snapshot transfer', () => {
-  it('deletes its staged rows', () => {
+  it('deletes the snapshot rows that it has received so far', () => {
     const a = staging();
     expect(a.dropped).toEqual([]);
     a.publish({ epoch: 2, primary, voters: others, learners: [] });
@@ -32,7 +32,7 @@ describe('a learner that is removed during a snapshot transfer', () => {
     expect(a.replica).toMatchObject({ promisedEpoch: 2, stagedRows: false, deleting: false });
   });
 
-  it('deletes its staged rows only once', () => {
+  it('deletes its partly received snapshot only once', () => {
     const a = staging();
     a.publish({ epoch: 2, primary, voters: others, learners: [] });
     a.settle();
@@ -43,7 +43,7 @@ describe('a learner that is removed during a snapshot transfer', () => {
     expect(a.dropped).toEqual([0]);
   });
 
-  it('keeps its staged rows as long as it remains a learner', () => {
+  it('keeps its partly received snapshot as long as it remains a learner', () => {
     const a = staging();
     a.publish({ epoch: 2, primary, voters: others, learners: voters.slice(0, 1) });
     a.pass(3_000);

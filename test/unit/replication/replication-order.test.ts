@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
 describe('an entry that a primary replicates', () => {
-  it('is in the local log first, even if an acknowledgement arrives before the tick ends', () => {
+  it('is in the local log first, even if an acknowledgement arrives within the same event loop iteration', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const first = a.write('first');
@@ -21,7 +21,7 @@ describe('an entry that a primary replicates', () => {
     expect(first).toEqual([]);
   });
 
-  it('is sent at the end of the tick and acknowledged once a quorum has it', () => {
+  it('is sent at the end of the event loop iteration and acknowledged once a quorum has it', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const outcome = a.write('key');

@@ -16,11 +16,11 @@ function request(a: ScriptedWorker): { failed: string | undefined; requests: num
 
 const empty = { syncedEpoch: 0, promisedEpoch: 0, epochStarts: [] };
 
-it('starts a restore when the local store is empty', () => {
+it('a worker starts a restore when the local store is empty', () => {
   expect(request(new ScriptedWorker(empty))).toEqual({ failed: '', requests: 1 });
 });
 
-it('rejects a restore when the local store has data or a ring', () => {
+it('a worker rejects a restore when its local store has data or a ring configuration', () => {
   const data = { syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] };
   expect(request(new ScriptedWorker(data))).toEqual({
     failed: 'The worker already has a ring or data.',
@@ -31,7 +31,7 @@ it('rejects a restore when the local store has data or a ring', () => {
   expect(request(named)).toMatchObject({ requests: 0 });
 });
 
-it('restores over existing data when restore-needs-empty-store is disabled', () => {
+it('a worker restores over existing data when the safety rule restore-needs-empty-store is disabled', () => {
   disableRule('restore-needs-empty-store');
   expect(request(new ScriptedWorker({ syncedEpoch: 2, lastSeq: 1, tail: [entry(2, 1)] }))).toMatchObject({
     requests: 1,

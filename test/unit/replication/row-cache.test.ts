@@ -113,7 +113,7 @@ describe('RowCache', () => {
     expect(held.length * 1_000).toBeLessThan(10_000);
   });
 
-  it('returns the latest version of a key even if the older half has a stale one', () => {
+  it('returns the latest version of a key even if the older half of the cache has a stale one', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.read(generation, 'k', row(1_000));
@@ -134,7 +134,7 @@ describe('RowCache', () => {
     expect(known.get(generation, 'k')).toEqual({ version: { epoch: 1, seq: 1 }, row: null });
   });
 
-  it('isolates generations from each other', () => {
+  it('does not return a row that was cached under another cache generation', () => {
     const known = new RowCache(20_000);
     const first = known.newGeneration();
     known.read(first, 'k', row(1));

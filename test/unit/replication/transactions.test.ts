@@ -43,7 +43,7 @@ function entryOf(value: Uint8Array): Entry {
   return encodeEntry({ kind: 'changes', version, key: Buffer.from('a'), value, ...rest }, () => 0);
 }
 
-it('unpacks an entry only once for multiple key lookups', () => {
+it('a transaction’s log entry is unpacked only once for multiple key lookups', () => {
   const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('1') } as const;
   const changes = ['a', 'b'].map((key) => ({ ...change, key: Buffer.from(key) }));
   const entry = entryOf(packChanges(changes, new Uint8Array(0)));
@@ -51,7 +51,7 @@ it('unpacks an entry only once for multiple key lookups', () => {
   expect(findKeyChange(entry, 'b')).toBe(findKeyChange(entry, 'b'));
 });
 
-it('fits the largest transaction in one entry, even if every key has a TTL', () => {
+it('the largest allowed transaction fits in one log entry, even if every key has a TTL', () => {
   const keys = Array.from({ length: transactionItemsMax }, (_, at) => Buffer.from(`key-${at}`));
   const stored = new Map<string, Row>();
   const deadline = Buffer.from(formatExpiryRecord({ at: 100, ttlMs: 95, version })).toString();
@@ -70,7 +70,7 @@ it('fits the largest transaction in one entry, even if every key has a TTL', () 
   }
 });
 
-it('rejects a transaction whose reads exceed the response limit by repeating a large value', () => {
+it('a transaction is rejected if its reads exceed the response limit by repeating a large value', () => {
   const stored = new Map([['a', row('x'.repeat(1_000_000))]]);
   const outcomeOf = (count: number) => {
     const reads = Array.from({ length: count }, () => Buffer.from('a'));
@@ -81,7 +81,7 @@ it('rejects a transaction whose reads exceed the response limit by repeating a l
   expect(outcomeOf(transactionItemsMax)).toEqual(['tooLarge', 0]);
 });
 
-it('an append does not generate a key that its transaction also writes', () => {
+it('an enqueue does not generate a job key that the same transaction also writes', () => {
   const queue = Buffer.from('{q}/');
   const puts = [0, 2].map(
     (last) => ({ ...plain, type: 'put', key: jobKey(queue, { epoch: 1, seq: 2 }, last) }) as const,
@@ -96,7 +96,7 @@ it('an append does not generate a key that its transaction also writes', () => {
   }
 });
 
-it('allows key expiration and TTL renewal on a full disk', () => {
+it('key expiration and TTL renewal still work on a full disk', () => {
   const a = new ScriptedWorker();
   a.serve(2);
   a.diskMeasured({ freeBytes: defaultLimits.diskReserveBytes - 1, totalBytes: 100 * 1024 ** 3 });

@@ -4,7 +4,7 @@ import { ScriptedWorker } from './harness.js';
 
 const leasesWanted = (a: ScriptedWorker) => a.take('b', 'append').map(({ wantsLease }) => wantsLease);
 
-describe('a leader that the ring has not confirmed', () => {
+describe('a leader that the ring configuration has not confirmed', () => {
   it('requests no read lease, because the next fence would have to wait for it to expire', () => {
     const a = new ScriptedWorker();
     a.lead(2);
@@ -15,7 +15,7 @@ describe('a leader that the ring has not confirmed', () => {
     expect(desired).not.toContain(true);
   });
 
-  it('requests a read lease as soon as the ring confirms it', () => {
+  it('requests a read lease as soon as the ring configuration confirms it', () => {
     const a = new ScriptedWorker();
     a.lead(2);
     a.settle();

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { ValueBudget } from '../../../node/replica/value-budget.js';
 
-it('shares the budget between partitions, except for those that are stalled', () => {
+it('partitions share one byte budget for large values, but a stalled partition does not block the others', () => {
   let now = 0;
   const budget = new ValueBudget({ now: () => now }, (run) => run());
   const isAdmitted = (partition: number) =>

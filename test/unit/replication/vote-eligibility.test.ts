@@ -50,7 +50,7 @@ describe('without a controller', () => {
     expect(votes(a)).toBe(false);
   });
 
-  it('a local store persists a promise but does not respond to the fence until it is validated', () => {
+  it('a local store persists its epoch promise but does not respond to the fence request until it is validated', () => {
     const a = opened('b', 'c');
     a.pass(defaultLimits.readLeaseDurationMs);
     a.fence(2);
@@ -61,7 +61,7 @@ describe('without a controller', () => {
     expect(a.fenced).toMatchObject([{ epoch: 2, items: [{ promisedEpoch: 2 }] }]);
   });
 
-  it('a single objection overrides all approvals', () => {
+  it('one peer’s objection to a local store overrides the approvals of all other peers', () => {
     const a = opened('b', 'c');
     send(a, 'b');
     send(a, 'c', { distrustReason: 'its disk is stale' });
@@ -75,7 +75,7 @@ describe('without a controller', () => {
 });
 
 describe('a local store that is eligible to vote', () => {
-  it('becomes ineligible when a peer reports a newer boot of it', () => {
+  it('becomes ineligible when a peer reports having seen a newer boot of the same store', () => {
     const a = new ScriptedWorker();
     expect(votes(a)).toBe(true);
     const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run' };
@@ -115,7 +115,7 @@ describe('the local store of a peer', () => {
     expect(a.waiting()).toContain('peerRun');
   });
 
-  it('is suspected of being stale if its next boot starts below a position it had reported', () => {
+  it('is suspected of being stale if its next boot starts below a write position that it had reported', () => {
     const a = new ScriptedWorker();
     answersTo(a, { ...own, position: 6 });
     // An older report that arrives out of order.
@@ -125,7 +125,7 @@ describe('the local store of a peer', () => {
   });
 });
 
-it('persists the deployment ID when a local store becomes eligible, so that clones are detected', () => {
+it('a local store persists the deployment ID when it becomes eligible to vote, so that clones are detected', () => {
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;

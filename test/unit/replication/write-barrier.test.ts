@@ -27,7 +27,7 @@ function pausedPrimary(): ScriptedWorker {
 const position = { partition: 0, epoch: 2, seq: 1 };
 
 describe('a primary that takes part in a consistent cut', () => {
-  it('appends no writes until it is released, then confirms the position it reported', () => {
+  it('appends no writes until the pause is lifted, then confirms the log position that it reported', () => {
     const a = pausedPrimary();
     expect(a.marks).toEqual([
       { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },

@@ -29,7 +29,7 @@ function inFlightAt(valuesPerSecond: number): number {
   return inFlight.length;
 }
 
-describe('the window for large writes', () => {
+describe('the in-flight byte limit for large writes', () => {
   it('converges on the amount that commits within the target latency', () => {
     for (const valuesPerSecond of [20, 40, 100]) {
       const inTime = (valuesPerSecond * targetMs) / 1_000;

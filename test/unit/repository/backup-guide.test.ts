@@ -31,7 +31,7 @@ function blockErrors(language: string, text: string): string[] {
   return 'kind' in document ? manifestErrors(document) : valuesErrors(document);
 }
 
-describe('classification', () => {
+describe('the backup guide', () => {
   it.each([
     ['a new command', '```sh\nnpx kvorum new-command\n```\n'],
     ['a block without a language', '```\nsomething else\n```\n'],
@@ -42,7 +42,7 @@ describe('classification', () => {
     expect(() => classifiedBlocks(`${backupGuideText}\n${block}`)).toThrow('add a line to');
   });
 
-  it('finds a notice in the section of every untested block', () => {
+  it('has an "Untested" notice in the section of every code block that is not tested', () => {
     const untested = classifiedBlocks().filter(({ coverage }) => coverage === 'untested');
     const lines = backupGuideText.split('\n');
     expect(untested.length).toBeGreaterThan(0);
@@ -53,7 +53,7 @@ describe('classification', () => {
   });
 });
 
-describe('Kubernetes examples', () => {
+describe('the check of the Kubernetes examples in the backup guide', () => {
   const blocks = classifiedBlocks().filter(
     ({ id, coverage }) => coverage === 'kubernetes' && !id.endsWith('Secret'),
   );

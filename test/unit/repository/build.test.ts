@@ -52,14 +52,14 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-it('ignores data directories, user scripts and test files', () => {
+it('the incremental build ignores data directories, user scripts and test files', () => {
   write('kvorum-data/ring.json', '{}');
   write('greeting.mjs', '');
   write('core/hash.test.ts', '');
   expect(isStale(root)).toBe(false);
 });
 
-it('transpiles only the changed source file', () => {
+it('the incremental build transpiles only the changed source file', () => {
   const before = statSync(inRoot('dist/core/ring.js')).mtimeMs;
   write('core/hash.ts', 'export const hash: number = 7;');
   expect(isStale(root)).toBe(true);
@@ -69,7 +69,7 @@ it('transpiles only the changed source file', () => {
   expect(isStale(root)).toBe(false);
 });
 
-it('removes the output of a source file that replaced another one', () => {
+it('the incremental build removes stale output after one source file has replaced another', () => {
   renameSync(inRoot('core/ring.ts'), inRoot('core/hash.ts'));
   build();
   expect(existsSync(inRoot('dist/core/ring.js'))).toBe(false);
@@ -84,7 +84,7 @@ it.each([
   expect(isStale(root)).toBe(true);
 });
 
-it('changes nothing until a concurrent build has finished', async () => {
+it('the incremental build changes nothing until a concurrent build has finished', async () => {
   write('dist/.building', String(process.pid));
   rmSync(inRoot('core/ring.ts'));
   const child = spawn(process.execPath, buildArguments());
@@ -96,7 +96,7 @@ it('changes nothing until a concurrent build has finished', async () => {
   expect([hasWaited, existsSync(inRoot('dist/core/ring.js'))]).toEqual([true, false]);
 });
 
-it('replaces the truncated output of an interrupted build', () => {
+it('the incremental build replaces the truncated output of an interrupted build', () => {
   write('dist/.building', String(spawnSync(process.execPath, ['--version']).pid));
   write('dist/core/ring.js', 'export con');
   expect(isStale(root)).toBe(true);
@@ -105,7 +105,7 @@ it('replaces the truncated output of an interrupted build', () => {
   expect(isStale(root)).toBe(false);
 });
 
-it('reports a syntax error with its location and stays stale', () => {
+it('the incremental build reports a syntax error with its location, and does not mark the output as up to date', () => {
   write('core/hash.ts', 'export const = ;');
   expect(build).toThrow(/core\/hash\.ts:1/);
   expect(isStale(root)).toBe(true);

@@ -21,14 +21,14 @@ function quoted(pattern: RegExp): string[] {
   return [...page.matchAll(pattern)].map(([, name = '']) => name);
 }
 
-it('lists every source file that deletes data', () => {
+it('the data deletion document lists every source file that deletes data', () => {
   const named = new Set(quoted(/`([\w/-]+\.ts)`/g).map((name) => path.basename(name)));
   const deleting = sources.filter((name) => deletion.test(readFileSync(path.join(root, name), 'utf8')));
   expect(deleting.length).toBeGreaterThan(10);
   expect(deleting.filter((name) => !named.has(path.basename(name)))).toEqual([]);
 });
 
-it('mentions only existing files and safety rules', () => {
+it('the data deletion document mentions only existing files and safety rules', () => {
   const isPresent = (name: string) =>
     sources.some((source) => source === name || source.endsWith(`/${name}`));
   expect(quoted(/`([\w/-]+\.ts)`/g).filter((name) => !isPresent(name))).toEqual([]);

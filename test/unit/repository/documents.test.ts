@@ -16,7 +16,7 @@ const { checkDocument } = loadScript('lint/documents.mjs') as DocumentsLint;
 const faultsOf = (...lines: string[]) => checkDocument(root, 'docs/README.md', lines.join('\n'));
 const faultsOfCommands = (...lines: string[]) => faultsOf('```sh', ...lines, '```');
 
-describe('links', () => {
+describe('links in the documentation', () => {
   it('are accepted if their file and heading exist', () => {
     expect(
       faultsOf(
@@ -37,7 +37,7 @@ describe('links', () => {
   );
 });
 
-describe('commands', () => {
+describe('commands in the documentation', () => {
   it('are also checked in inline code', () => {
     expect(faultsOf('Type `curl localhost:7401/v1/kv?key=a`.')).toEqual([expect.stringContaining('this ?')]);
   });

@@ -17,7 +17,7 @@ const wrapFile = path.join('include', 'node', 'node_object_wrap.h');
 const before = 'class ObjectWrap {\n  ObjectWrap() {\n    refs_ = 0;\n  }\n  void Wrap() {}\n};\n';
 const since = before.replace('    refs_ = 0;\n', '    refs_ = 0;\n    AddCleanupHook();\n');
 
-describe('the Node.js headers for compiling the binding', () => {
+describe('the Node.js headers for compiling the native binding', () => {
   let prefix: string;
   beforeEach(() => {
     prefix = mkdtempSync(path.join(tmpdir(), 'kvorum-prefix-'));
@@ -25,7 +25,7 @@ describe('the Node.js headers for compiling the binding', () => {
   });
   afterEach(() => rmSync(prefix, { recursive: true }));
 
-  it('are used unchanged if they are unaffected or absent', async () => {
+  it('are used unchanged if they are absent or need no patch', async () => {
     writeFileSync(path.join(prefix, wrapFile), before);
     expect(await withCompatibleHeaders(prefix, (used) => used)).toBe(prefix);
     expect(await withCompatibleHeaders(undefined, (used) => used)).toBeUndefined();

@@ -111,7 +111,7 @@ describe('the style check', () => {
     expect(checkFileStyle(file, text)).toHaveLength(1);
   });
 
-  it('allows an ordinary file', () => {
+  it('accepts a file that violates no style rule', () => {
     expect(checkFileStyle('core/hash-ring.ts', '/** Role. */\nexport const ring = 1;\n')).toEqual([]);
   });
 });

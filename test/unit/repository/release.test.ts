@@ -58,11 +58,11 @@ function replaceChangesets(changesets: Record<string, string>): void {
   for (const [name, text] of Object.entries(changesets)) writeFileSync(path.join(directory, name), text);
 }
 
-it('has the same version in every file', () => {
+it('the repository has the same release version in every file', () => {
   expect(checkVersions(root)).toEqual([]);
 });
 
-it('reports a file with a different version', () => {
+it('the release check reports a file with a different version', () => {
   writeFileSync(path.join(clone, 'client/package.json'), '{\n  "version": "0.0.1"\n}\n');
   expect(checkVersions(clone)).toEqual([`client/package.json: 0.0.1 instead of ${versionOf(root)}`]);
 });
@@ -80,7 +80,7 @@ it.each([
   expect(readdirSync(path.join(clone, '.changeset'))).toEqual(['config.json']);
 });
 
-it("does not raise the major version with the repository's pending changesets", () => {
+it('the pending changesets of the repository do not raise the major version', () => {
   writeFileSync(path.join(clone, '.changeset/extra.md'), '---\nkvorum: patch\n---\n\nFix a bug.\n');
   prepare();
   expect(versionOf(clone)).toMatch(new RegExp(`^${major}\\.`));

@@ -16,13 +16,13 @@ const page = readFileSync(
 const all = { ...launcherSettings, ...workerSettings, ...controllerSettings, ...kubernetesSettings };
 const flags = new Set(Object.keys(all).flatMap((key) => flagNames(key)));
 
-it('mentions only existing settings', () => {
+it('the configuration reference mentions only existing settings', () => {
   const named = [...page.matchAll(/`--(?:no-)?([a-z][a-z-]*[a-z])`/g)].map(([, name = '']) => `--${name}`);
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((flag) => flag !== '--config' && !flags.has(flag))).toEqual([]);
 });
 
-it('documents the minimum of each limit that has one', () => {
+it('the configuration reference documents the minimum of each limit that has one', () => {
   for (const [key, setting] of Object.entries(limitSettings)) {
     const rejection = refusalOf(() => setting.parse('0'));
     const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(rejection);

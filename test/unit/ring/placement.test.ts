@@ -86,7 +86,7 @@ function leave(cluster: Cluster, index: number): { rest: Cluster; id: string } {
   return { rest: { ...cluster, members: cluster.members.filter((member) => member !== gone) }, id: gone.id };
 }
 
-describe('a new placement', () => {
+describe('a new replica placement', () => {
   it(
     'is valid and within the load limits with zones of equal size',
     () => {
@@ -211,7 +211,7 @@ describe('a new placement', () => {
   });
 });
 
-describe('a placement derived from the current one', () => {
+describe('a replica placement derived from the current one', () => {
   it(
     'moves nothing when the input is unchanged',
     () => {
@@ -256,7 +256,7 @@ describe('a placement derived from the current one', () => {
   );
 
   it(
-    'moves at most 1.3 times the replicas of a departing worker',
+    'moves at most 1.3 times as many replicas as a departing worker had',
     () => {
       fc.assert(
         fc.property(evenClusters, fc.nat(), (cluster, index) => {

@@ -47,7 +47,7 @@ function partitionOf(copy: RingRecord, index = 0) {
   return found;
 }
 
-describe('the ring as JSON', () => {
+describe('the ring configuration as JSON', () => {
   it('round-trips', () => {
     expect(parseRing(formatRing(record))).toEqual(record);
     expect(formatRing(record).split('\n').length).toBeGreaterThan(10);
@@ -62,7 +62,7 @@ describe('the ring as JSON', () => {
     expect(JSON.parse(formatRing(record))).toEqual({ ...record, formatVersion: 3 });
   });
 
-  it('preserves an accepted data loss', () => {
+  it('preserves the record of a confirmed data loss', () => {
     const accepted = structuredClone(record);
     const left = { id: 'a', storeId: 's' };
     const primary = { id: 'a', storeId: '0a1b-2c3d', bootCount: 0 };
@@ -76,7 +76,7 @@ describe('the ring as JSON', () => {
     expect(parse).toThrow('Run release 0.2.0 until the data format is 2');
   });
 
-  it('rejects a peer’s ring of data format 1 with the upgrade path', () => {
+  it('is rejected with upgrade instructions if a peer sends it in data format 1', () => {
     expect(() => decodeRing(encodeRing({ ...record, formatVersion: 1 }))).toThrow('Run release 0.2.0');
   });
 

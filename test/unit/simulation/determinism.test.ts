@@ -8,7 +8,7 @@ async function traceOf(seed: number) {
   return { result, lines };
 }
 
-describe('a seed', () => {
+describe('a simulation seed', () => {
   it('produces the same trace when it runs again after other seeds', async () => {
     const seeds = [2, 3];
     const first = [];
@@ -21,7 +21,7 @@ describe('a seed', () => {
     }
   });
 
-  it('passes without applications, and restores the global timers, clocks and random sources', async () => {
+  it('passes without application workloads, and its run restores the global timers, clocks and random sources', async () => {
     const globals = () => [setTimeout, clearTimeout, setImmediate, Date.now, Math.random];
     const before = globals();
     const { failure } = await runSeed({ seed: 3, adapt: faultProfileFor('commit-quorum') });

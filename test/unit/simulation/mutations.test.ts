@@ -22,7 +22,7 @@ class Any {
 
 const mutationNames = [...Object.keys(safetyRules), ...clientMutations];
 
-describe('mutations', () => {
+describe('the mutations that disable safety rules in the simulation', () => {
   it('are located in compiled files, ignoring comments', () => {
     const sites = parseSites('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
     expect(sites).toEqual([
@@ -74,7 +74,7 @@ describe('mutations', () => {
     ]);
   });
 
-  it('are searched from the recorded seed, and then through every other seed', () => {
+  it('are tried with their recorded seed first, and then with every other seed', () => {
     expect(seedOrder(undefined, 3)).toEqual([1, 2, 3]);
     expect(seedOrder(2, 3)).toEqual([2, 1, 3]);
     expect(seedOrder(70, 2)).toEqual([70, 1, 2]);

@@ -39,7 +39,7 @@ function stateOf(snapshot: ControlSnapshot): string {
   return parsePartition(snapshot.partitions[0] ?? '').state;
 }
 
-describe('the snapshot of a partition', () => {
+describe('the status snapshot of a partition', () => {
   it('is fully replicated in a healthy cluster', () => {
     const snapshot = seen();
     expect(parsePartition(snapshot.partitions[0] ?? '')).toEqual({
@@ -159,7 +159,7 @@ describe('the snapshot of a partition', () => {
   });
 });
 
-describe('the snapshot without a ring', () => {
+describe('the status snapshot without a ring configuration', () => {
   it('reports what the controller is waiting for, or why it has halted', () => {
     const fixture = new PlannerFixture();
     const bare = { record: null, view: null };

@@ -84,7 +84,7 @@ describe('human-readable cluster events', () => {
     ]);
   });
 
-  it('report no lost worker before a ring exists, and stop polling while the status is unknown', () => {
+  it('report no unreachable worker before the cluster is bootstrapped, and stop polling while the status is unknown', () => {
     const { timers, reported, known, events } = started();
     known.counts = null;
     events.handle({

@@ -13,7 +13,7 @@ import { ProgressEstimate } from '../../../core/status-snapshot/progress-estimat
 const start = 1_700_000_000_000 - (1_700_000_000_000 % slotMs);
 
 describe('the latency history', () => {
-  it('keeps only recent slots, and clears a slot before reusing it', () => {
+  it('keeps only recent time slots, and clears a slot before reusing it', () => {
     const history = new LatencyHistory();
     history.acknowledged(start, 1);
     history.acknowledged(start + 1, 1);

@@ -59,7 +59,7 @@ const snapshots = fc
     return [before, after];
   });
 
-describe('a snapshot delta', () => {
+describe('a delta between two status snapshots', () => {
   it('transforms the first snapshot into the second', () => {
     fc.assert(
       fc.property(snapshots, ([before, after]) => {

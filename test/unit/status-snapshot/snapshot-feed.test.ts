@@ -102,7 +102,7 @@ describe('SnapshotFeed', () => {
     expect(changes.length).toBeLessThanOrEqual(6);
   });
 
-  it('cannot resume from an evicted or foreign ID, or one from before an idle period', () => {
+  it('cannot resume from a snapshot ID that was evicted, comes from another feed, or predates an idle period', () => {
     const { timers, feed, log } = setUp();
     const end = feed.watch(() => undefined);
     const first = feed.latestId;
@@ -145,7 +145,7 @@ describe('recent worker activity', () => {
     disk: { usedBytes: 10, freeBytes: 90 },
   });
 
-  it('is summed over workers and boots, and retained when a worker disappears', async () => {
+  it('is summed over workers and their restarts, and retained when a worker disappears', async () => {
     const timers = new ManualTimers();
     const slot = timeSlotAt(timers.wall());
     const responses = new Map<string, unknown>([

@@ -12,7 +12,7 @@ function turns() {
   return { timers, started, take, taking };
 }
 
-it('starts at most four handshakes per 10 ms, each exactly once', () => {
+it('the TLS handshake limiter starts at most four handshakes per 10 ms, each exactly once', () => {
   const { timers, started, take } = turns();
   take(10);
   expect(started).toEqual([0, 0, 0, 0]);
@@ -22,7 +22,7 @@ it('starts at most four handshakes per 10 ms, each exactly once', () => {
   expect(timers.count).toBe(0);
 });
 
-it('spends no slot on connections that have closed', () => {
+it('the TLS handshake limiter spends none of its budget on connections that have closed', () => {
   const { timers, started, take, taking } = turns();
   take(4);
   const gone = Array.from({ length: 10_000 }, () => taking.acquire(() => started.push(-1)));
@@ -32,7 +32,7 @@ it('spends no slot on connections that have closed', () => {
   expect(started).toEqual([0, 0, 0, 0, 10]);
 });
 
-it('does not delay handshakes under light load', () => {
+it('the TLS handshake limiter does not delay handshakes under light load', () => {
   const { timers, started, take } = turns();
   for (let round = 0; round < 3; round += 1) {
     take(2);

@@ -49,14 +49,14 @@ it.each<[string, () => void, string]>([
   expect([certificate.read(), certificate.problem]).toEqual([false, '']);
 });
 
-it('switches to a deferred certificate once it is valid', () => {
+it('the server switches to a not-yet-valid certificate once it becomes valid', () => {
   install(issued(1));
   expect(() => certificate.read()).toThrow('not valid before');
   now += dayMs;
   expect([certificate.read(), certificate.problem]).toEqual([true, '']);
 });
 
-it('uses a certificate that is not valid yet if there is no other, and reports it', () => {
+it('the server uses a certificate that is not valid yet if it has no other, and reports this', () => {
   install(issued(1));
   const first = new ServerCertificate(directory.files, null, () => now);
   expect([first.read(), first.problem]).toEqual([true, expect.stringContaining('not valid before')]);
@@ -64,7 +64,7 @@ it('uses a certificate that is not valid yet if there is no other, and reports i
   expect(first.problem).toBe('');
 });
 
-it('reports the certificate in use once it has expired', () => {
+it('the server reports a problem once the certificate in use has expired', () => {
   now = certificate.expiresAt + 1;
   expect(certificate.problem).toContain('is in use, but it has expired');
 });

@@ -24,7 +24,7 @@ import {
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 });
 
-describe('the URL fragment', () => {
+describe('the URL fragment of the data browser', () => {
   it('round-trips', () => {
     fc.assert(
       fc.property(text, text, fc.option(text), (prefix, after, chosen) => {
@@ -55,12 +55,12 @@ describe('the URL fragment', () => {
   });
 });
 
-it('shortens a long name in the middle, without splitting characters', () => {
+it('elideMiddle shortens a long name in the middle, without splitting characters', () => {
   expect(elideMiddle('short', 5)).toBe('short');
   expect(elideMiddle('🔑🔑🔑-customer-a', 6)).toBe('🔑🔑🔑 … r-a');
 });
 
-describe('a value', () => {
+describe('a value in the data browser', () => {
   it('in JSON is pretty-printed with only whitespace changed', () => {
     const document = '{"id":12345678901234567890,"b":[1.0,{"a":"x,\\"{ y"}],"a":{ },"c":[ ]}';
     expect(prettyPrintJson(document)).toBe(
@@ -113,7 +113,7 @@ describe('a value', () => {
   });
 });
 
-it('shows invisible characters in keys as code points', () => {
+it('the data browser shows invisible characters in keys as code points', () => {
   const shown = (key: string) =>
     keyParts(key)
       .map(({ text: part, isCode }) => (isCode ? `<${part}>` : part))
@@ -124,7 +124,7 @@ it('shows invisible characters in keys as code points', () => {
   fc.assert(fc.property(text, (key) => expect(keyParts(key).every((part) => part.text !== '')).toBe(true)));
 });
 
-describe('permissions', () => {
+describe('the permissions shown in the data browser', () => {
   const rules: Rule[] = [
     { keys: ['shop/*', 'motd'], verbs: ['read', 'write'] },
     { keys: ['shop/tmp/*'], verbs: ['delete'] },

@@ -123,7 +123,7 @@ describe('the latency chart', () => {
   });
 });
 
-describe('text formatting', () => {
+describe('text formatting on the status page', () => {
   it('abbreviates latencies, durations, sizes and names', () => {
     expect([
       formatLatency(null),
@@ -150,7 +150,7 @@ describe('text formatting', () => {
     expect([formatList([]), formatList(['a']), formatList(['a', 'b', 'c'])]).toEqual(['', 'a', 'a, b and c']);
   });
 
-  it('describes work in progress', () => {
+  it('describes the progress of ongoing cluster operations', () => {
     const work = { kind: 'absence', worker: 'b', partitions: 64, done: 0, lagEntries: 0 } as const;
     expect(operationTitle({ ...work, elapsedMs: 1_000, remainingMs: 59_000 })).toBe('b is unavailable');
     expect(operationDescription({ ...work, elapsedMs: 12_000, remainingMs: 48_000 })).toBe(
@@ -173,7 +173,7 @@ describe('text formatting', () => {
     ]);
   });
 
-  it('describes a partition', () => {
+  it('describes the state of a partition', () => {
     const workers = ['a', 'b', 'c', 'd'].map((id) => ({ id }));
     const found: PartitionSnapshot = {
       ...{ state: 'under', moving: true, epoch: 7, primary: 1, voters: [0, 1, 2], learners: [3] },

@@ -10,7 +10,7 @@ import { encode } from '../../../core/protocol/wire/wire.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { ChangeFeedServer } from '../../../node/cluster/watch/change-feed-server.js';
 
-it('keeps each response within the message size limit, and eventually returns all changes', () => {
+it('the change feed keeps each response within the message size limit, and eventually returns all changes', () => {
   const entry = { epoch: 1, seq: 1, bytes: new Uint8Array(256 * 1024) };
   const readChanges = (_partition: number, _epoch: number, { after }: ChangesRead, done: unknown) =>
     (done as (outcome: ChangesOutcome) => void)({
@@ -37,7 +37,7 @@ it('keeps each response within the message size limit, and eventually returns al
   expect([...seqs.values()]).not.toContain(0);
 });
 
-it('does not withhold the positions of healthy partitions while another partition has no quorum', () => {
+it('the change feed reports the log positions of healthy partitions even while another partition has no quorum', () => {
   const readChanges = (partition: number, _epoch: number, _read: ChangesRead, done: unknown) => {
     const outcome: ChangesOutcome = { type: 'found', entries: [], through: { epoch: 1, seq: 1 } };
     if (partition === 1) (done as (outcome: ChangesOutcome) => void)(outcome);

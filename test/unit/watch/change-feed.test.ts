@@ -43,7 +43,7 @@ class ScriptedFeed {
   }
 }
 
-it('ignores a superseded response that would leave a gap', () => {
+it('the change feed ignores a superseded response that would leave a gap', () => {
   const feed = new ScriptedFeed();
   for (const position of [at(20), at(5)]) feed.begin(position);
   const [first, second] = feed.requests;
@@ -54,7 +54,7 @@ it('ignores a superseded response that would leave a gap', () => {
   expect(feed.requests.at(-1)?.after).toEqual(at(8));
 });
 
-it('takes its initial position only from a request that was sent after it was started', () => {
+it('the change feed takes its initial log position only from a request that was sent after the feed started', () => {
   const feed = new ScriptedFeed();
   for (const position of [at(5), null, null]) feed.begin(position);
   for (const [index, request] of feed.requests.entries()) request.answer(10 + index);

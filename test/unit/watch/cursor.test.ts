@@ -15,7 +15,7 @@ const positions = fc
   })
   .map((pairs) => new Map(pairs));
 
-describe('a cursor', () => {
+describe('a watch cursor', () => {
   it('round-trips', () => {
     fc.assert(
       fc.property(positions, (given) => {

@@ -124,7 +124,7 @@ describe('watch fan-out across event loop iterations', () => {
     expect(wrongByIteration()).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('loses that change when cursor-after-delivery is disabled', () => {
+  it('loses a change for watchers that disconnect during its fan-out when cursor-after-delivery is disabled', () => {
     disableRule('cursor-after-delivery');
     expect(Math.max(...wrongByIteration())).toBeGreaterThan(0);
   });

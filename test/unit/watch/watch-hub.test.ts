@@ -5,7 +5,7 @@ import { WatchHarness } from './watch-harness.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 
-it('notifies each watcher only once that the log was replaced, even if it resubscribes', () => {
+it('the watch hub notifies each watcher only once that the log was replaced, even if it resubscribes', () => {
   const worker = new WatchHarness();
   let [gone, live] = [0, 0];
   const begin = () => {
@@ -30,7 +30,7 @@ it('notifies each watcher only once that the log was replaced, even if it resubs
   expect({ live, gone }).toEqual({ live: 4, gone: 2 });
 });
 
-it('shares positions between identical watches, so that their cursor is encoded once', () => {
+it('the watch hub shares log positions between identical watches, so that their cursor is encoded once', () => {
   const worker = new WatchHarness();
   const sink: WatchSink = {
     changes: () => true,
@@ -47,7 +47,7 @@ it('shares positions between identical watches, so that their cursor is encoded 
   expect(formatCursor('store', 1, first ?? new Map())).not.toBe(formatCursor('other', 1, first ?? new Map()));
 });
 
-it('terminates only the watches that include an unreachable partition', () => {
+it('the watch hub terminates only the watches that include an unreachable partition', () => {
   const worker = new WatchHarness();
   const ended: string[] = [];
   for (const [name, watched] of Object.entries({ first: [0], second: [1], both: [0, 1] })) {
@@ -62,7 +62,7 @@ it('terminates only the watches that include an unreachable partition', () => {
   expect(ended).toEqual(['second', 'both']);
 });
 
-it('reuses the feed across polls, and closes it once polling stops', () => {
+it('the watch hub reuses a change feed across long polls, and closes it once polling stops', () => {
   const worker = new WatchHarness();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
   const poll = () => {
@@ -79,7 +79,7 @@ it('reuses the feed across polls, and closes it once polling stops', () => {
   expect(worker.feedStarts).toBe(2);
 });
 
-it('stops reading the log while a backlog is waiting for delivery', () => {
+it('the watch hub stops reading the log while a backlog is waiting for delivery', () => {
   const worker = new WatchHarness();
   let delivered = 0;
   const changes = (batch: readonly unknown[]) => (delivered += batch.length) > 0;
