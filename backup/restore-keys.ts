@@ -14,7 +14,7 @@ export interface RestoredRow {
   contentType?: string;
   /** Remaining TTL in seconds. */
   ttl?: number;
-  /** The owner key, whose deletion cascades to this key. */
+  /** The owner key: when it is deleted or expires, this key is deleted too. */
   owner?: string;
   /** The time at which a delayed job becomes available, in RFC 3339 format. */
   notBefore?: string;
@@ -29,7 +29,7 @@ export interface KeyBatch {
   expired: number;
 }
 
-/** The backup cannot be read. The message is meant for the user. */
+/** Thrown when keys cannot be read from a backup. The message is written for the user. */
 export class KeyReaderError extends Error {
   override readonly name = 'KeyReaderError';
 
@@ -43,7 +43,10 @@ export class KeyReaderError extends Error {
   }
 }
 
-/** The first few keys of each outcome that indicates a difference between the backup and the cluster. */
+/**
+ * A few example keys for each way in which the cluster differed from the backup: the key was missing and was
+ * created, had another value and was replaced, or had another value and was kept.
+ */
 type KeySamples = Record<'created' | 'replaced' | 'kept', readonly string[]>;
 
 /** The cumulative result of a key restore. */
@@ -60,7 +63,7 @@ export interface BatchResult {
 
 /** The destination of a key restore. */
 export interface KeySink {
-  /** Writes a non-empty batch. A source yields dependent keys after their owners. */
+  /** Writes a non-empty batch of rows. A key that has an owner key always arrives after that owner. */
   write(rows: readonly RestoredRow[]): Promise<BatchResult>;
   /** Called after each batch with the totals so far and the number of completed partitions. */
   onProgress(totals: KeyRestoreTotals, partitionsDone: number): void;

@@ -12,7 +12,7 @@ export interface BulkRow {
   contentType: string;
   checksum: number;
   keyBytes: number;
-  /** The key, immediately followed by the value. */
+  /** The bytes of the row's key, immediately followed by the bytes of its value. */
   content: Uint8Array;
 }
 
@@ -25,7 +25,7 @@ type Columns = [
   valueBytes: number,
 ];
 
-/** Size of a slice. Its last row may exceed the limit. */
+/** Target size of one slice (a group of rows read together), in bytes. The last row may exceed this size. */
 export const sliceBytes = 512 * 1024;
 
 const sliceSql = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
@@ -36,7 +36,11 @@ export class BulkRowReader {
   private readonly lengthStatement;
   private readonly boundsStatement;
 
-  /** @param database - A partition file. Its row IDs are consecutive and in key order. */
+  /**
+   * Creates a reader for the rows of one backup file.
+   *
+   * @param database - An open partition file of a backup. Its row IDs are consecutive and in key order.
+   */
   constructor(database: Database.Database) {
     const columns = 'epoch, seq, content_type, checksum, length(key), length(value)';
     this.headerStatement = database.prepare<[number, number], Columns>(`SELECT ${columns} ${sliceSql}`).raw();

@@ -14,7 +14,7 @@ export interface StoredFileInfo {
   sha256: string;
 }
 
-/** The conventional file extension of `age`. */
+/** Extension of encrypted backup files, which is the conventional one of the `age` encryption tool. */
 const encryptedExtension = '.age';
 
 export function isEncrypted(name: string): boolean {

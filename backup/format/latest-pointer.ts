@@ -1,9 +1,9 @@
 /**
- * Pointers to the latest backup and the latest restore point of a timeline.
+ * Writes and reads the small pointer files that name a cluster's latest backup and latest restore point.
  *
- * A deleted manifest looks like an interrupted backup, and a deleted latest restore point looks like a
- * cluster that stopped earlier. A pointer is written after the file that it references, so readers can detect
- * the deletion.
+ * Without them, a deleted manifest would look like an interrupted backup, and a deleted latest restore point
+ * would look like a cluster that stopped earlier. A pointer is written after the file that it references, so
+ * readers can detect that the file was deleted.
  */
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
 import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/target-layout.js';
@@ -19,10 +19,10 @@ const schema = {
 };
 
 /**
- * Records the latest backup or restore point. A failure of the target is ignored: the referenced file is
- * already durable, and an outdated pointer only weakens the detection until the next write.
+ * Writes the pointer file that names the latest backup or restore point. A failed write is ignored, because
+ * the pointer only serves to detect that the referenced file was deleted, and the next write updates it.
  *
- * @param timeline - The timeline directory within the target.
+ * @param timeline - The timeline directory within the backup target.
  * @param name - The ID of the backup, or the file name of the restore point.
  */
 export async function writePointer(

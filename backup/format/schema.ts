@@ -5,7 +5,8 @@ export const fileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
 export const schemaVersion = 1;
 
 /**
- * Filter for the `entries` views. It hides internal keys (expiry times, job claims), which start with 0x00.
+ * SQL condition that hides internal keys (expiry times, job claims) from the `entries` views of backup files.
+ * Internal keys start with the byte 0x00.
  */
 const visibleKeysSql = `substr(key, 1, 1) <> x'00'`;
 const idempotencyColumns = `epoch INTEGER NOT NULL,

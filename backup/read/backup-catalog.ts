@@ -33,13 +33,19 @@ import {
 import { scanTarget } from './scan-target.js';
 import type { BackupTarget } from '../targets/target.js';
 
-/** No recovery point matches the request, or several do. This does not imply that the target is corrupt. */
+/**
+ * Thrown when a request to read from a backup target matches no recovery point, or is ambiguous. It does not
+ * imply that the backups are corrupt.
+ */
 export class BackupSelectionError extends Error {
   override readonly name = 'BackupSelectionError';
 
   constructor(
     message: string,
-    /** The target has no matching backup. That may change, for example when a volume is mounted. */
+    /**
+     * True if the backup target contains no matching backup. That may change, for example once a volume is
+     * mounted.
+     */
     readonly isEmpty: boolean,
   ) {
     super(message);
@@ -48,7 +54,7 @@ export class BackupSelectionError extends Error {
 
 export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'restorePoint'>;
 
-/** A data file. Its name is relative to the target. */
+/** Describes one data file of a backup or log archive. Its `name` is a path relative to the backup target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
 
 const hashConcurrency = 4;
@@ -57,7 +63,10 @@ export function formatTimestamp(wallMs: number): string {
   return new Date(wallMs).toISOString();
 }
 
-/** A snapshot of a target's contents. Each restore point is read, and each data file hashed, at most once. */
+/**
+ * Lists the backups and restore points that a backup target contained when it was opened, and selects among
+ * them. Results are cached: each restore point is read, and each data file is hashed, at most once.
+ */
 export class BackupCatalog {
   private readonly logRangeCache = new Map<string, Promise<ContiguousLogRange[]>>();
   private readonly restorePointCache = new Map<string, Promise<RestorePoint>>();
@@ -66,17 +75,26 @@ export class BackupCatalog {
   private constructor(
     readonly target: BackupTarget,
     readonly timelines: readonly Timeline[],
-    /** Problems that do not prevent a restore. */
+    /** Messages about problems in the backup target that do not prevent a restore. */
     readonly warnings: readonly string[],
   ) {}
 
-  /** @throws TargetError if the target cannot be read. All asynchronous methods can throw it, too. */
+  /**
+   * Scans a backup target and returns its catalog.
+   *
+   * @throws TargetError if the backup target cannot be read. All asynchronous methods can throw it, too.
+   */
   static async open(target: BackupTarget): Promise<BackupCatalog> {
     const scanned = await scanTarget(target);
     return new BackupCatalog(target, groupByTimeline(scanned), scanned.warnings);
   }
 
-  /** Returns the timelines that the request refers to. @throws {@link BackupSelectionError} */
+  /**
+   * Returns the timelines (separate histories of a cluster) in which to search for the requested recovery
+   * point.
+   *
+   * @throws {@link BackupSelectionError}
+   */
   scope(requested: RecoveryTarget): TimelineScope {
     return this.unwrapSelection(choose.selectTimelineScope(this.timelines, requested, formatTimestamp));
   }
@@ -114,7 +132,10 @@ export class BackupCatalog {
     }
   }
 
-  /** Returns a warning if a request for the latest recovery point leaves out a newer partial backup. */
+  /**
+   * Returns a warning if the latest recovery point was requested and an even newer backup was skipped because
+   * it lacks some partitions. Returns null otherwise.
+   */
   newerPartialWarning(requested: RecoveryTarget, { wallMs }: RecoveryPointRef): string | null {
     if (requested.backup !== '' || requested.at !== undefined) return null;
     const newer = choose
@@ -134,7 +155,7 @@ export class BackupCatalog {
     );
   }
 
-  /** Returns the contiguous log ranges of these timelines. */
+  /** Returns the gap-free ranges of archived log in the given timelines. */
   async listLogRanges(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
     for (const { directory, restorePoints } of timelines)
@@ -151,7 +172,10 @@ export class BackupCatalog {
     cached(this.restorePointCache, restorePoint.name, () => requireRestorePoint(this.target, restorePoint));
 
   /**
-   * Returns the restore points that restoring the point reads, newest first. @throws {@link CorruptBackupError}
+   * Returns the restore points whose log files are needed to roll the backup forward to the given recovery
+   * point, newest first.
+   *
+   * @throws {@link CorruptBackupError}
    */
   async loadRestorePoints({ backup, restorePoint }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
     if (restorePoint === null) return [];
@@ -171,7 +195,11 @@ export class BackupCatalog {
     );
   }
 
-  /** Returns the data files that a restore of the point reads. @throws {@link CorruptBackupError} */
+  /**
+   * Returns all data files that are needed to restore the given recovery point.
+   *
+   * @throws {@link CorruptBackupError}
+   */
   async listDataFiles(point: RecoveryPoint): Promise<DataFile[]> {
     const { directory, manifest } = point.backup;
     const logFiles = (await this.loadRestorePoints(point)).flatMap(({ content }) => content.files);
@@ -201,8 +229,9 @@ export class BackupCatalog {
   }
 
   /**
-   * Checks that the private keys of this process can decrypt the point. It tries the smallest encrypted file
-   * of the backup and the newest one of the log, because the recipients may have changed in between.
+   * Checks that this process has the private keys to decrypt a recovery point. It tries one file of the
+   * backup (the smallest) and one of the log archive (the newest), because the two may be encrypted to
+   * different keys.
    *
    * @throws TargetError of kind `refused` if a key is missing; {@link CorruptBackupError}
    */
@@ -221,8 +250,8 @@ export class BackupCatalog {
   }
 
   /**
-   * Returns the latest point, not after the requested one, whose metadata and files are intact. The result is
-   * a request that selects it. Returns null if there is no such point.
+   * Finds the latest intact recovery point at or before the requested one. Returns it together with a request
+   * that selects it, or null if there is none.
    */
   private async findLatestIntact(
     requested: RecoveryTarget,
@@ -236,7 +265,8 @@ export class BackupCatalog {
       const request = { store: '', backup: this.backupSelector(backup) };
       let best = await this.selectIfIntact(request);
       if (best === null) continue;
-      // A prefix restore without a time must not be led to a point that includes the unwanted change.
+      // The user is probably undoing a recent change, so do not suggest a later point that may include that
+      // change.
       if (requested.isPrefixRestore === true && requested.at === undefined) return best;
       const restorePointCache = this.listTimelineRestorePoints(backup).filter(
         ({ wallMs }) => wallMs > baseMs && wallMs <= limitMs,
@@ -299,7 +329,10 @@ export class BackupCatalog {
   }
 }
 
-/** Messages to the controller are limited to 512 characters, and the advice at their end must fit. */
+/**
+ * Shortens a long error message by removing its middle. Messages to the controller are limited to 512
+ * characters, and must leave room for the advice that is appended.
+ */
 function shorten(reason: string): string {
   const half = 140;
   return reason.length <= 2 * half ? reason : `${reason.slice(0, half)}...${reason.slice(-half)}`;

@@ -1,4 +1,7 @@
-/** Reads each partition of a backup as of its consistent cut. */
+/**
+ * Reads the partitions of a full backup, each as of the log position that the backup's manifest records for
+ * it.
+ */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
@@ -18,13 +21,19 @@ import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
 import { RestoredPartition } from './restored-partition.js';
 import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
-/** Entries committed after a backup, in the schema of a tail file, and the position that they lead to. */
+/**
+ * The archived log entries of a partition to apply on top of a backup (`tail`), and the log position that the
+ * partition has afterwards.
+ */
 export interface LogAfterBackup {
   position: CutPosition;
   tail: Database.Database;
 }
 
-/** Reads the manifest, even if the backup has expired since the caller selected it. */
+/**
+ * Reads a backup's manifest file. If retention has just expired the backup, reads the renamed manifest
+ * instead.
+ */
 async function readManifestFile(target: BackupTarget, directory: string): Promise<Buffer> {
   try {
     return await readEntireFile(target, joinTargetPath(directory, manifestFileName));

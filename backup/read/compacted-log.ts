@@ -15,7 +15,7 @@ import { prefetch } from './prefetch.js';
 import type { BackupTarget } from '../targets/target.js';
 
 export interface LogCompactionInput {
-  /** The timeline directory. */
+  /** Directory in the backup target that contains the timeline's backups and log archive. */
   directory: string;
   to: RestorePoint;
   /** All restore points from the backup up to `to`, newest first. */
@@ -41,7 +41,10 @@ CREATE TABLE replies (partition INTEGER, seq INTEGER, epoch INTEGER, idempotency
 const requestedRangeSql = `CROSS JOIN wanted ON wanted.partition = found.partition
   WHERE found.seq > wanted.after_seq AND found.seq <= wanted.through_seq`;
 
-/** Merges one attached file. Files are merged newest first, so older changes rarely cause a write. */
+/**
+ * SQL that merges the changes of one attached log file into the compacted log. Files are merged newest first,
+ * so that changes which were later overwritten rarely cause a write.
+ */
 const mergeChangesSql = `
 INSERT INTO ranges SELECT found.partition, found.after_seq, found.through_seq FROM part.ranges AS found
   JOIN wanted ON wanted.partition = found.partition WHERE found.through_seq > wanted.after_seq;

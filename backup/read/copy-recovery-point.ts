@@ -5,7 +5,8 @@ import type { BackupCatalog } from './backup-catalog.js';
 import { readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
- * Copies the selected point, which becomes the latest point of an empty destination.
+ * Copies all files needed to restore the requested recovery point to another backup target. If the
+ * destination was empty, that recovery point becomes its latest.
  *
  * @throws BackupSelectionError, CorruptBackupError, TargetError
  */

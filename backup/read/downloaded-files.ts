@@ -16,7 +16,7 @@ import { fileKinds, schemaVersion } from '../format/schema.js';
 import { readDataFile } from '../format/data-files.js';
 import { storedSha256, TargetError, type BackupTarget } from '../targets/target.js';
 
-/** A file of a recovery point is missing or corrupt. Retrying does not help. */
+/** Thrown when a file of a backup or log archive is missing or corrupt. Retrying does not help. */
 export class CorruptBackupError extends Error {
   override readonly name = 'CorruptBackupError';
 }
@@ -42,8 +42,9 @@ export async function checkStoredFile(target: BackupTarget, { name, sha256 }: Ha
 }
 
 /**
- * Returns the error to report after reading a file failed. The hash decides whether the file is corrupt: a
- * corrupt encryption header looks like a wrong key, and a full local disk must not look like corruption.
+ * Returns the error to report after reading a backup file failed. The file's hash is checked to decide
+ * whether it is corrupt, because the original error can mislead: a corrupt encryption header, for example, is
+ * reported as a wrong key.
  */
 export async function classifyReadError(
   target: BackupTarget,
@@ -67,7 +68,9 @@ export class DownloadedFiles {
   private readonly databases = new Map<string, Database.Database>();
 
   /**
-   * @param directory - Directory of the files, relative to the target.
+   * Creates an empty cache of downloaded backup files.
+   *
+   * @param directory - Directory of the files, relative to the backup target.
    * @param workDirectory - Local directory for downloads, which `close` removes.
    */
   constructor(

@@ -21,9 +21,11 @@ export interface ArchivedVersion {
   isDelete: boolean;
   contentType: string;
   value: Uint8Array;
-  /** Time of the change on the partition's log clock. */
+  /**
+   * Time of the change in milliseconds, according to the clock that the partition records in its log entries.
+   */
   logTimeMs: number;
-  /** The version had a TTL or an owner. */
+  /** True if this version of the key had a TTL, or was set to be deleted together with an owner key. */
   isExpiring: boolean;
 }
 

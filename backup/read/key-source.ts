@@ -12,15 +12,21 @@ import { TargetError } from '../targets/target.js';
 import { PointInTimeReader } from './point-in-time.js';
 import { toImportRows } from './import-rows.js';
 
-/** Selects the recovery point and the keys to read. */
+/** Specifies which backup to read keys from, at which point in time, and which keys to read. */
 export interface KeyReaderTask {
   /** The backup target, in its command-line form or parsed. */
   target: string | TargetSpec;
   /** ID of the source cluster; may be '' if the target has backups of only one cluster. */
   store: string;
-  /** The cluster to use if `store` is empty and the target has backups of this cluster. */
+  /**
+   * ID of the source cluster to fall back to if `store` is empty. Ignored if the backup target has no backups
+   * of it.
+   */
   defaultStore?: string;
-  /** Selects the recovery point as a full restore does, instead of by the rules of a prefix restore. */
+  /**
+   * If true, the recovery point is selected by the rules for restoring a whole cluster. By default, the rules
+   * for restoring a key prefix apply.
+   */
   isFullRestore?: boolean;
   /**
    * Verifies the hashes of all required files before the first key is returned, so that corruption cannot
@@ -33,18 +39,21 @@ export interface KeyReaderTask {
   atMs: number | null;
   /** Only keys with this prefix are read. */
   prefix: string;
-  /** Number of partitions to skip because they have already been restored. */
+  /** Number of leading partitions to skip when resuming, because their keys have already been restored. */
   skipPartitions: number;
   /** A private directory for decrypted files. */
   workDirectory: string;
 }
 
-/** Describes the selected recovery point. */
+/** Describes the backup and point in time that were selected as the source of a key restore. */
 export interface SelectedSource {
   /** The backup ID. */
   id: string;
   clusterId: string;
-  /** The recovery point; null if the backup has no consistent cut. */
+  /**
+   * Time as of which the data is restored, in milliseconds since the Unix epoch. Null if the backup's
+   * partitions do not reflect a single point in time.
+   */
   instantMs: number | null;
   /** The directory of the backup within the target. */
   directory: string;

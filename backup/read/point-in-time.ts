@@ -65,7 +65,7 @@ export class PointInTimeReader {
     return this.restorePoint?.wallMs ?? mark?.wallMs ?? endedAtMs;
   }
 
-  /** Upper bound of all epochs allocated before the recovery point. */
+  /** Upper bound of all replication epochs that the source cluster had allocated by the recovery point. */
   get highestEpoch(): number {
     return Math.max(this.manifest.highestEpoch, this.restorePoint?.highestEpoch ?? 0);
   }

@@ -19,7 +19,10 @@ export interface LoadedRestorePoint extends RestorePointFile {
 }
 
 const readConcurrency = 16;
-/** Limits the reads for an archive with very many gaps. Older ranges are ignored. */
+/**
+ * Maximum number of gap-free log ranges to look up, newest first. It limits the number of reads when a log
+ * archive has very many gaps.
+ */
 const maxLogRanges = 1_000;
 
 /** Returns the number and time in a restore point's file name, or null for any other file. */
@@ -87,8 +90,9 @@ export async function findLogRanges(target: BackupTarget, directory: string): Pr
 }
 
 /**
- * Returns the contiguous log ranges, newest first. Each ends at its last readable restore point, so callers
- * that select a recovery point must compare it with `marks`, as `selectRecoveryPoint` does.
+ * Splits a timeline's log archive into gap-free ranges, and returns them newest first. Each range ends at its
+ * last readable restore point, so a caller that selects a recovery point must check whether newer, corrupt
+ * restore points exist, as `selectRecoveryPoint` does.
  *
  * @throws TargetError
  */
@@ -169,7 +173,8 @@ export async function restorePointsAfterBackup(
         `The restore point ${restorePoint.name} belongs to another cluster or timeline.`,
       );
     restorePoints.push(restorePoint);
-    // This restore point is still needed: its files may extend beyond its positions.
+    // This restore point is included although the backup covers it, because its log files may also contain
+    // later entries.
     if (isCoveredByBackup(restorePoint.content, backup)) return restorePoints;
   }
   const oldest = restorePoints.at(-1);

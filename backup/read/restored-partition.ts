@@ -1,7 +1,7 @@
 /**
- * Reconstructs one partition as of a consistent cut, by applying the committed entries in the tail to rows
- * that were read at one or more earlier positions. For each key the highest position wins, whether it is a
- * row, a later put or a deletion.
+ * Reconstructs one partition of a backup at an exact log position. A backup stores rows that were read at
+ * earlier positions, plus "tail" files with the log entries committed since then. For each key, the row, put
+ * or deletion with the highest log position wins.
  */
 import Database from 'better-sqlite3';
 import type { CutPosition } from '../../core/backup/consistent-cut.js';
@@ -42,18 +42,22 @@ export class RestoredPartition {
   readonly partition: number;
   readonly epoch: number;
   readonly seq: number;
-  /** Log time of the latest entry. */
+  /** Timestamp of the partition's latest log entry, in milliseconds. */
   readonly logTime: number;
   /** The latest change of each key that was written after `baseSeq`. */
   private readonly latestChanges: Database.Database;
-  /** Position at which the first file was read. The tail contains every entry after it. */
+  /**
+   * Log position at which the partition's first row file was read. The tail files contain every later entry.
+   */
   private readonly baseSeq: number;
 
   /**
+   * Combines a partition's row files with the log entries that were committed after the rows were read.
+   *
    * @param rowFiles - The partition's row files, in order.
    * @param tails - The tail files of all workers that archived the partition.
    * @param onClose - Called by `close` to release the row files.
-   * @throws CorruptBackupError if entries between the rows and the cut are missing.
+   * @throws CorruptBackupError if log entries up to the requested position are missing.
    */
   constructor(
     { partition, epoch, seq }: CutPosition,
@@ -91,7 +95,9 @@ export class RestoredPartition {
     return { seq: found[1], logTime: found[2] };
   }
 
-  /** Verifies that the tails contain every entry between `baseSeq` and the cut. */
+  /**
+   * Verifies that the tail files contain every log entry from `baseSeq` up to the position being restored.
+   */
   private assertNoGaps(): void {
     const sql = 'SELECT after_seq, through_seq FROM ranges WHERE partition = ?';
     const ranges = this.tails.flatMap((tail) =>
@@ -106,7 +112,7 @@ export class RestoredPartition {
     }
   }
 
-  /** Fills `latestChanges` from the tails, and returns the highest log time found. */
+  /** Fills `latestChanges` from the log entries in the tail files, and returns the latest entry timestamp. */
   private loadLatestChanges(): number {
     this.latestChanges.exec(
       'CREATE TABLE newest (key BLOB PRIMARY KEY, epoch INTEGER, seq INTEGER, content_type TEXT, value BLOB, kind TEXT)',

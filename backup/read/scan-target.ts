@@ -11,7 +11,7 @@ import { readEntireFile, TargetError, type BackupTarget } from '../targets/targe
 
 export interface ScannedTarget extends TargetContents {
   backups: StoredBackup[];
-  /** Problems that do not prevent a restore. */
+  /** Messages about problems in the backup target that do not prevent a restore. */
   warnings: string[];
 }
 
@@ -65,7 +65,10 @@ function addFile(listing: Listing, name: string): void {
   listing.set(dirname(name), (listing.get(dirname(name)) ?? new Set<string>()).add(basename(name)));
 }
 
-/** Adds the files that pointers reference to the listing, and returns their directories. */
+/**
+ * Reads the pointer files that name the latest backup and restore point, and adds the files that they
+ * reference to `listing`. Returns the directories of those files.
+ */
 async function followPointers(
   target: BackupTarget,
   listing: Listing,
@@ -96,7 +99,10 @@ async function followPointers(
   return directories;
 }
 
-/** A pointer is outdated after a failed update or a downgrade. Retention may then have deleted its file. */
+/**
+ * Returns whether a "latest" pointer file names a backup or restore point that is no longer the latest. That
+ * happens after a failed update or a downgrade, and retention may then have deleted the referenced file.
+ */
 function isOutdated(listing: Listing, kind: 'backup' | 'mark', directory: string, name: string): boolean {
   if (kind === 'mark')
     return [...(listing.get(directory) ?? [])].some((other) => other > name && other.endsWith('.json'));
@@ -107,17 +113,26 @@ function isOutdated(listing: Listing, kind: 'backup' | 'mark', directory: string
   );
 }
 
-/** Distinguishes a backup from other software's `manifest.json`. */
+/**
+ * Returns whether a directory with a `manifest.json` is probably a Kvorum backup, and not other software's
+ * data.
+ */
 function looksLikeBackup(directory: string, files: ReadonlySet<string>): boolean {
   return basename(dirname(directory)) === 'backups' || isCertainlyBackup(directory, files);
 }
 
-/** Returns whether the names alone identify a backup. Other software has `backups` directories, too. */
+/**
+ * Returns whether a directory's name or file names identify it as a Kvorum backup. A parent directory named
+ * `backups` is not sufficient, because other software uses that name too.
+ */
 function isCertainlyBackup(directory: string, files: ReadonlySet<string>): boolean {
   return names.isBackupId(basename(directory)) || [...files].some(names.isDataFileName);
 }
 
-/** Returns null if retention deleted the backup after it was listed. */
+/**
+ * Reads and validates the manifest in a backup directory. Returns null if retention deleted the backup after
+ * it was listed.
+ */
 async function readBackup(
   target: BackupTarget,
   directory: string,
@@ -141,7 +156,10 @@ async function readBackup(
   }
 }
 
-/** Returns whether the manifest is neither in its original directory nor next to any of its files. */
+/**
+ * Returns whether a manifest was copied into the wrong directory: the directory is not the one that it was
+ * written to, and contains none of the files that it lists.
+ */
 function isMisplaced(directory: string, files: ReadonlySet<string>, manifest: Manifest): boolean {
   const isOriginal =
     basename(directory) === manifest.id &&

@@ -29,7 +29,7 @@ interface BackupDirectory {
   id: string;
   /** Files in the directory, with names relative to it. */
   files: StoredFile[];
-  /** Null if there is no manifest, or this release cannot read it. */
+  /** The backup's parsed manifest, or null if there is none or this release cannot read it. */
   manifest: Manifest | null;
 }
 
@@ -96,7 +96,10 @@ async function listBackupDirectories(target: BackupTarget, prefix: string): Prom
   return [...directories.values()];
 }
 
-/** Returns null if this release cannot read the manifest. Such a backup is never deleted. */
+/**
+ * Reads a backup's manifest. Returns null if it is gone or this release cannot parse it. A backup with an
+ * unreadable manifest is never deleted.
+ */
 async function readManifest(target: BackupTarget, name: string): Promise<Manifest | null> {
   try {
     return parseManifest((await readEntireFile(target, name)).toString());

@@ -16,7 +16,7 @@ const temporarySuffix = '.unfinished-';
 const directoryMode = 0o700;
 const fileMode = 0o600;
 
-/** Error codes that an administrator must fix. All others are treated as transient. */
+/** File system error codes that need an administrator's action. All other errors are treated as transient. */
 const permanentErrorCodes = new Set([
   'EACCES',
   'EPERM',
@@ -32,7 +32,11 @@ export class DirectoryTarget implements BackupTarget {
   readonly description: string;
   private readonly directory: string;
 
-  /** @param warn - Receives warnings about skipped directories. By default they are written to stderr. */
+  /**
+   * Creates a backup target that stores its files under `directory`.
+   *
+   * @param warn - Receives warnings about skipped directories. By default they are written to stderr.
+   */
   constructor(
     directory: string,
     private readonly warn = (text: string): void => void process.stderr.write(`kvorum: warning: ${text}\n`),
@@ -78,7 +82,10 @@ export class DirectoryTarget implements BackupTarget {
     return createReadStream(file, { highWaterMark: 1024 * 1024 });
   }
 
-  /** Skips inaccessible directories that are unrelated to backups, such as `lost+found`, with a warning. */
+  /**
+   * Yields all files whose names start with `prefix`. An inaccessible directory that cannot contain backups,
+   * such as `lost+found`, is skipped with a warning.
+   */
   async *list(prefix: string): AsyncIterable<StoredFile> {
     const start = path.posix.dirname(`${prefix}x`);
     const pending = [start];
@@ -121,7 +128,7 @@ export class DirectoryTarget implements BackupTarget {
   }
 }
 
-/** Returns null if the file was renamed or deleted after it was listed. */
+/** Returns a file's metadata, or null if the file was renamed or deleted after it was listed. */
 function statIfPresent(file: string): Promise<Stats | null> {
   return stat(file).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;

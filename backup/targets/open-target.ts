@@ -24,7 +24,7 @@ export async function openTargetAt(location: string): Promise<BackupTarget> {
 }
 
 /**
- * Opens a target that a controller has specified as the JSON form of a `TargetSpec`.
+ * Opens the backup target described by `json`, a serialized `TargetSpec` received from the controller.
  *
  * @throws {@link InvalidTargetError} if the specification is malformed.
  */

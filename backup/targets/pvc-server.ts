@@ -22,7 +22,7 @@ const requestTimeoutMs = 3_600_000;
 
 const statusByKind: Record<TargetErrorKind, number> = { missing: 404, refused: 403, unreachable: 503 };
 
-/** Maps an HTTP error status from this server to the kind of target failure. */
+/** Converts an HTTP error status from the backup volume server to the corresponding kind of `TargetError`. */
 export function failureKindForStatus(status: number): TargetErrorKind {
   if (status === statusByKind.missing) return 'missing';
   return status >= 500 ? 'unreachable' : 'refused';

@@ -17,7 +17,9 @@ import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Idle timeout of a request. */
 const idleTimeoutMs = 30_000;
-/** Requests are retried because the pod may be moving to another node. */
+/**
+ * Maximum number of attempts per request. Retries are needed while the volume's pod moves to another node.
+ */
 const maxAttempts = 6;
 const initialBackoffMs = 500;
 

@@ -23,7 +23,7 @@ const idleTimeoutMs = 30_000;
 const maxAttempts = 5;
 const defaultRegion = 'us-east-1';
 
-/** Errors that a retry cannot fix. */
+/** S3 error codes that a retry cannot fix. */
 const permanentErrorCodes = new Set([
   ...['AccessDenied', 'InvalidAccessKeyId', 'SignatureDoesNotMatch', 'NoSuchBucket', 'InvalidBucketName'],
   ...['CredentialsProviderError', 'RequestTimeTooSkewed', 'AccountProblem', 'PermanentRedirect'],

@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 export interface StoredFile {
   name: string;
   bytes: number;
-  /** Modification time on the target's clock. */
+  /** Time of the file's last modification, according to the clock of the storage server. */
   changedAtMs: number;
 }
 
@@ -35,7 +35,11 @@ export interface BackupTarget {
 }
 
 /**
- * `missing`: no such file. `refused`: an administrator must intervene. `unreachable`: a retry may succeed.
+ * Why an operation on a backup target failed:
+ *
+ * - `missing`: the file does not exist.
+ * - `refused`: the operation was rejected, and an administrator must fix the cause.
+ * - `unreachable`: the failure is transient, so a retry may succeed.
  */
 export type TargetErrorKind = 'missing' | 'refused' | 'unreachable';
 

@@ -29,7 +29,8 @@ export async function hasRestorePoint(
 }
 
 /**
- * Returns why a backup cannot serve as the base of new restore points, or null if it can.
+ * Checks that a full backup can be the starting point for replaying newly archived logs. Returns null if it
+ * can, `missing` if its manifest is gone or invalid, and `recipients` if it is encrypted to different keys.
  *
  * @throws TargetError
  */

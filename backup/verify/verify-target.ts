@@ -28,31 +28,40 @@ export interface VerifiedBackup {
   id: string;
   clusterId: string;
   outcome: 'good' | 'partial';
-  /** The time of the recovery point, or null for a backup without a consistent cut. */
+  /**
+   * Time as of which the data would be restored, in ISO 8601 format. Null if the backup's partitions do not
+   * reflect a single point in time.
+   */
   at: string | null;
   hasLog: boolean;
   partitions: number;
   missingPartitions: number[];
-  /** Null if the files were only hashed, because the private key was not given. */
+  /**
+   * Number of keys in the backup. Null if the private key was not given, so that the files could only be
+   * hashed.
+   */
   keys: number | null;
   bytes: number;
 }
 
 export interface VerifyOptions extends RecoveryTarget {
-  /** Also verifies all other recovery points: of every cluster, unless one is selected. */
+  /**
+   * If true, verifies every recovery point instead of only the selected one. This covers all clusters in the
+   * backup target, unless the options select one.
+   */
   all: boolean;
   /** A private directory for decrypted files. */
   workDirectory: string;
-  /** Called for each recovery point that passed. */
+  /** Called for each recovery point that passed verification. */
   onVerified?: (verified: VerifiedBackup) => void;
 }
 
 export interface VerifyReport {
-  /** The verification succeeded if this is empty. */
+  /** Descriptions of the problems found. Verification succeeded if there are none. */
   problems: string[];
   /** Findings that do not prevent a restore. */
   warnings: string[];
-  /** Recovery ranges whose files were all checked, by cluster or timeline. */
+  /** For each source cluster, the time ranges that can be restored and whose files were all checked. */
   ranges: { store: string; ranges: RecoveryWindow[] }[];
   /** The number of backups of the selected cluster that were not checked. */
   unchecked: number;
@@ -61,8 +70,9 @@ export interface VerifyReport {
 const maxAttempts = 3;
 
 /**
- * Verifies the recovery point that a restore with the same options selects. A failed verification of all
- * points is repeated if retention has pruned the log in the meantime.
+ * Verifies the recovery point that a restore with the same options would select, or all points if
+ * `options.all` is set. In the latter case, a failed verification is repeated if retention deleted log files
+ * while it ran.
  *
  * @throws TargetError
  */
@@ -96,7 +106,7 @@ async function verifyCatalog(catalog: BackupCatalog, options: VerifyOptions): Pr
 
 class Verification {
   readonly report: VerifyReport;
-  /** Whether each point that was read is intact. */
+  /** Verification result of each recovery point checked so far: true if it is intact. */
   private readonly results = new Map<string, boolean>();
 
   constructor(
@@ -129,7 +139,7 @@ class Verification {
     }
   }
 
-  /** Returns the selected point if it is intact. */
+  /** Verifies the recovery point that `request` selects. Returns it if it is intact, and null otherwise. */
   private async verifySelected(request: RecoveryTarget): Promise<RecoveryPointRef | null> {
     let selected: RecoveryPointRef | null = null;
     await this.recordCorruption(async () => {

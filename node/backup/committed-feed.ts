@@ -1,7 +1,7 @@
 /**
- * Sends the committed entries of the followed partitions to an archiver process. The feed polls, and batches
- * each poll into one message, because reading after every commit would slow down writes. Compaction waits for
- * the feed only within limits (see `archive-cursors.ts`), so entries can be gone by the next poll.
+ * Streams the committed log entries of selected partitions to a backup or log archiver child process. It
+ * polls the logs and sends one message per poll, because reading after every commit would slow down writes.
+ * Log compaction waits for this reader only up to a limit, so entries can be gone by the next poll.
  */
 import type { Entry } from '../../core/protocol/wire/entry.js';
 import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/messages/history.js';
@@ -9,7 +9,7 @@ import { retainAfter } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packGroups } from '../storage/entry-batch.js';
 
-/** The worker's replicas, as needed by the feed. */
+/** The methods of the worker that are needed to read committed log entries for a backup. */
 export interface FeedReplicas {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
@@ -29,10 +29,16 @@ export interface FeedOptions {
 }
 
 interface FollowedPartition {
-  /** Position up to which entries have been sent to the child or are buffered for the next message. */
+  /**
+   * Log position up to which entries have been sent to the child process or are buffered for the next
+   * message.
+   */
   readSeq: number;
   isReading: boolean;
-  /** Allows compaction of the unread entries again; null before the first poll. */
+  /**
+   * Function that lets log compaction remove the entries that have not been read yet. Null before the first
+   * poll.
+   */
   release: (() => void) | null;
 }
 
@@ -43,17 +49,20 @@ interface PendingGroup {
   entries: readonly Entry[];
 }
 
-/** Maximum size of one log read, and approximate size of one message. More would delay other work. */
+/**
+ * Maximum size of one log read, and approximate size of one message to the child process, in bytes. Larger
+ * reads would delay client requests.
+ */
 const maxReadBytes = 512 * 1024;
-/** Maximum number of bytes that the child has not yet acknowledged. */
+/** Maximum number of bytes sent to the child process that it has not yet acknowledged. */
 const maxInFlightBytes = 8 * 1024 * 1024;
 
 export class CommittedFeed {
   private readonly followed = new Map<number, FollowedPartition>();
   private inFlightBytes = 0;
   /**
-   * Whether more entries were available than could be sent. The child's next acknowledgement resumes the
-   * feed.
+   * Whether the last poll left committed entries unsent. If so, the logs are polled again as soon as the
+   * child process acknowledges a message.
    */
   private isBehind = false;
   private pending: PendingGroup[] = [];
@@ -81,8 +90,8 @@ export class CommittedFeed {
   }
 
   /**
-   * Returns the position read so far, or undefined if the partition is not followed. The child has all
-   * entries up to it once `send` has been called.
+   * Returns the log position up to which a partition has been read, or undefined if it is not being followed.
+   * The entries may still be buffered until `send` is called.
    */
   readSeq(partition: number): number | undefined {
     return this.followed.get(partition)?.readSeq;

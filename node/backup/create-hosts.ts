@@ -1,4 +1,4 @@
-/** Sets up this worker's part in full backups, log archiving and restores. */
+/** Creates the components that handle full backups, log archiving and restores on a worker. */
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { Logger } from '../../platform/logger.js';
 import { restartExitCode, errorLogFields } from '../../platform/process-lifecycle.js';
@@ -42,8 +42,8 @@ export function createBackupHandlers(options: BackupHandlerOptions): BackupHandl
 }
 
 /**
- * Returns a `KeyRestoreSupervisor`. Its writes take the client path but skip authorization, because Kubernetes has
- * already authorized the restore.
+ * Creates the component that restores keys from a backup into the running cluster. It writes keys as a client
+ * would, but skips authorization, because Kubernetes has already authorized the restore.
  */
 export function createKeyRestoreSupervisor(
   { limits, dataDir: workDirectory }: WorkerConfiguration,
@@ -57,8 +57,8 @@ export function createKeyRestoreSupervisor(
 }
 
 /**
- * Returns a `LocalStoreRestorer`. When the worker must restart on the restored local store, it calls `end` to stop
- * the worker and exits the process.
+ * Creates the component that rebuilds this worker's database files from a backup. To switch to the restored
+ * files, the component stops the worker by calling `end`, and exits the process so that it is restarted.
  */
 export function createRestorer(
   { id: worker, clusterId, dataDir, limits }: WorkerConfiguration,

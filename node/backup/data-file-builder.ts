@@ -6,11 +6,14 @@ import { fileKinds, schemas, schemaVersion } from '../../backup/format/schema.js
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { StorageError } from '../storage/storage-error.js';
 
-/** Uncompressed size at which a file is full. With one maximum-size value added, it stays below 64 MiB. */
+/**
+ * Uncompressed size at which a backup file is closed, in bytes. The last row can exceed it, but even a value
+ * of the maximum size leaves the file below 64 MiB.
+ */
 export const targetFileBytes = 32 * 1024 * 1024;
 const pageBytes = 4_096;
 const rowOverheadBytes = 40;
-/** Higher levels cost more CPU time than they save in upload time. */
+/** Gzip options for backup files. Higher levels cost more CPU time than they save in upload time. */
 const compression = { level: 1 };
 const compress = promisify(gzip);
 
@@ -28,9 +31,11 @@ export class DataFileBuilder {
   private readonly schemaName: 'main' | 'temp';
 
   /**
+   * Creates an empty backup file in memory.
+   *
    * @param reader - A connection to the source database, which may be read-only. If given, the file is built
-   *   in its temporary tables so that SQLite can copy rows directly. The connection is closed together with
-   *   the file.
+   *   in that connection's temporary tables so that SQLite can copy rows directly. The connection is closed
+   *   together with the file.
    */
   constructor(
     private readonly kind: keyof typeof schemas,

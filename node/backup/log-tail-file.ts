@@ -1,7 +1,7 @@
 /**
- * Builds a tail file: the entries committed in a worker's archived partitions since before their rows were
- * read, decoded into tables that later releases can read. Without the tail, each partition of a backup would
- * reflect a different point in time.
+ * Builds a tail file, which contains the log entries that were committed while a backup was reading rows.
+ * Applying them brings all partitions of the backup to the same point in time. The entries are stored
+ * decoded, in SQLite tables, so that later releases can read them.
  */
 import { entryChanges, entryResult } from '../../core/protocol/wire/entry-changes.js';
 import { entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
@@ -39,7 +39,7 @@ export class TailFile {
     return this.ranges.size === 0;
   }
 
-  /** Returns the position ranges for which the file contains every committed entry. */
+  /** The ranges of log positions, per partition, for which this file contains every committed entry. */
   get coveredRanges(): { partition: number; afterSeq: number; throughSeq: number }[] {
     return [...this.ranges].flatMap(([partition, ranges]) =>
       ranges.map(({ after, through }) => ({ partition, afterSeq: after, throughSeq: through })),

@@ -10,7 +10,9 @@ export class EventLoopBudget {
   private isScheduled = false;
 
   /**
-   * @param perIteration - The budget of one iteration.
+   * Creates a budget that is renewed in each event loop iteration.
+   *
+   * @param perIteration - Total cost that may be spent in one iteration.
    * @param defer - Runs a function once, at the end of the current event loop iteration.
    */
   constructor(

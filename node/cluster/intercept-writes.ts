@@ -1,4 +1,4 @@
-/** Decorates the writes to local replicas. */
+/** Wraps the interface to a worker's local replicas so that writes can be intercepted. */
 import type { LocalReplicas } from '../ports.js';
 
 /** Returns replicas that pass writes to `write`, and all other calls to `local`. */

@@ -27,10 +27,11 @@ export class CheckpointScheduler {
   }
 
   /**
-   * Starts a checkpoint if one is due. Called on every tick.
+   * Starts a table checkpoint if one is due. Called on every tick.
    *
-   * @param isFinishing - Whether an applied batch is being released from memory. No checkpoint starts
-   *   then: its positions would be capped at the part released so far, and nothing would trigger another one.
+   * @param isFinishing - True while applied entries are still being released from memory. The checkpoint is
+   *   then postponed, because it would cover only the entries released so far and nothing would trigger
+   *   another.
    */
   tick(isFinishing: boolean, isDiskFull: boolean): void {
     // On a full disk, a checkpoint may only return the previous positions. Keep trying, because compacting

@@ -14,7 +14,7 @@ import { decode, encode, WireError } from '../../core/protocol/wire/wire.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { WorkerOptions } from '../ports.js';
 
-/** Prefix of the controller name on a relayed link. */
+/** Prefix added to a controller's name to mark that its messages are relayed through another worker. */
 const relayedPrefix = 'through ';
 
 export class ControllerRelay {

@@ -1,6 +1,7 @@
 /**
- * Executes the effects of the replica state machine on the ports, in order. The log commands of one step are
- * submitted together, so that they share one transaction.
+ * Performs the side effects that the replica state machine requests, such as disk writes and network
+ * messages, in order. The log commands from one state machine step are submitted together, so that they share
+ * one transaction.
  */
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { LogCommand, LogResult } from '../../core/protocol/messages/log-command.js';
@@ -36,8 +37,8 @@ export class EffectRunner {
   ) {}
 
   /**
-   * Executes effects. Returns false if called from an effect's callback; the new effects then run after those
-   * already queued.
+   * Executes the state machine's side effects in order, and returns true. If it is called re-entrantly, it
+   * only queues them behind the effects in progress and returns false.
    */
   run(effects: Effect[]): boolean {
     if (this.running) {

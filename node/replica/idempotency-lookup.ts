@@ -6,7 +6,7 @@ import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { IdempotencyLookup } from '../../core/replication/primary/idempotency.js';
 import type { Table } from '../ports.js';
 
-/** Reused for small inputs, for which creating a hash object costs more than hashing. */
+/** Reusable buffer for hashing small inputs in one call, which is cheaper than creating a hash object. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 const noBytes = new Uint8Array(0);
 
@@ -20,13 +20,17 @@ function sha256(text: string, bytes: Uint8Array = noBytes): string {
   return hash('sha256', input, 'base64url');
 }
 
-/** Returns the scoped record ID of a write that has an idempotency key. */
+/**
+ * Returns the ID under which a write's result is stored for deduplication. The write must have an idempotency
+ * key, from which the ID is derived.
+ */
 export function recordIdOf(operation: WriteOperation): string {
   return scopedRecordId(operation, sha256);
 }
 
 /**
- * Looks up the idempotency record of a write, preferring a scoped record to an unscoped one.
+ * Looks up the stored result of an earlier attempt of this write. It tries the ID from `recordIdOf` first,
+ * and then the plain idempotency key.
  *
  * @returns Null if the write has no idempotency key.
  */

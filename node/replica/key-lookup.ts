@@ -29,12 +29,15 @@ import type { Table } from '../ports.js';
 import { attemptsKey } from '../../core/protocol/model/job-records.js';
 import type { KeyRange } from '../../core/protocol/model/key-range.js';
 
-/** Limit for the stored values that one client transaction loads, all in one event loop iteration. */
+/**
+ * Maximum total size of the stored values that one client transaction may load, in bytes. They are loaded
+ * synchronously, which blocks the event loop.
+ */
 const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
 /** Placeholder version, used when only the existence of a row matters. */
 const placeholderVersion: Version = { epoch: 0, seq: 0 };
-/** Operations that do not depend on the stored value of their key. */
+/** Types of transaction operations that do not need to load the current value of their key. */
 const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
 
 export class KeyLookup {
@@ -60,8 +63,8 @@ export class KeyLookup {
   }
 
   /**
-   * Returns the stored version for a write, or null if the key does not exist. Without a precondition, the
-   * version may be a placeholder.
+   * Returns the current version of the key that a write targets, or null if the key does not exist. If the
+   * write has no precondition, only existence matters, so the version may be a placeholder.
    */
   version(partition: number, operation: WriteOperation): Version | null | 'corrupt' {
     const known = this.machine.known(partition, operation, false);
@@ -107,10 +110,10 @@ export class KeyLookup {
   }
 
   /**
-   * Loads the rows that a transaction needs, by `toKeyString`.
+   * Loads the stored rows that a transaction needs, as a map whose keys are converted with `toKeyString`.
    *
-   * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if finding an
-   *   unclaimed job takes more than one event loop iteration.
+   * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if the search
+   *   for an unclaimed job must continue in a later attempt.
    */
   transactionRows(
     partition: number,
@@ -152,7 +155,10 @@ export class KeyLookup {
     return rows;
   }
 
-  /** Returns the operation's row without its value, if the value is not needed and the version is cached. */
+  /**
+   * Returns the cached version of the written key as a row with an empty value, which avoids a table read.
+   * Returns null if the key is known not to exist, and undefined if it is not cached or its value is needed.
+   */
   private cachedHead(
     partition: number,
     operation: WriteOperation,
@@ -164,7 +170,10 @@ export class KeyLookup {
     return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
   }
 
-  /** Loads the dependents markers of these keys, by the `toKeyString` of each marker. */
+  /**
+   * For each of `keys`, loads the internal marker row that exists if other keys are to be deleted together
+   * with it. The result is indexed by the marker's key as a string.
+   */
   dependentsMarkers(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
     const markers = new Map<string, Row | null>();
     for (const marker of keys.map(dependentsMarkerKey)) {
@@ -176,8 +185,8 @@ export class KeyLookup {
   }
 
   /**
-   * Returns a placeholder row if the key exists. It is used for keys that are only replaced or deleted,
-   * because loading a thousand large values would take a gigabyte.
+   * Checks whether a key exists without loading its value, and returns a placeholder row if so. It is used
+   * for keys that a transaction only overwrites or deletes, whose values could be very large.
    */
   private existence(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const found = this.table.has(partition, key);
@@ -199,7 +208,10 @@ function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Arra
   return [...conditions, ...increments].map(({ key }) => key).concat(reads);
 }
 
-/** Returns the keys that expiry removes. It handles hundreds at once, and needs only their versions. */
+/**
+ * Returns the keys that this transaction deletes because they or their owner keys have expired. Only their
+ * versions need to be loaded, not their values.
+ */
 function expiringKeys({ operations }: Transaction): Set<string> {
   const removals = operations.filter(({ type }) => type === 'end' || type === 'endTied' || type === 'close');
   return new Set(removals.map(({ key }) => toKeyString(key)));
@@ -222,10 +234,16 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
 }
 
 const jobsPerRead = 256;
-/** Number of keys read from the end of a queue. Clients can also store keys other than jobs there. */
+/**
+ * Number of keys to read from the end of a queue to find its last job number. One is not enough, because
+ * clients can store other keys under the queue's prefix.
+ */
 const tailKeys = 64;
 const claimsPerRead = 1_024;
-/** Maximum number of table scans per event loop iteration, for a queue that starts with many claimed jobs. */
+/**
+ * Maximum number of table reads per attempt to find an unclaimed job. It keeps a queue with many claimed jobs
+ * from blocking the event loop.
+ */
 const maxReadsPerIteration = 16;
 const readDefaults = { isReverse: false, bytesMax: Infinity, consistency: 'linearizable' } as const;
 
@@ -239,8 +257,8 @@ class QueueLookup {
   ) {}
 
   /**
-   * Returns the keys of the jobs that a transaction will claim, and their internal keys. `long` means that
-   * the scan is incomplete; a retry continues it.
+   * Returns the keys of the jobs that a transaction will claim, and the internal keys that store their
+   * metadata. Returns `long` if the search for an unclaimed job is not finished; a retry continues it.
    */
   claimedKeys(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
     if (!this.loadTails(partition, operations)) return 'corrupt';

@@ -8,15 +8,25 @@ import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { WriteCallback } from '../../core/replication/state/effect.js';
 import type { Clock } from '../ports.js';
 
-/** The last transaction that is admitted can exceed this, so that one of any size makes progress. */
+/**
+ * Total size of the values reserved by transactions in progress at which further ones are rejected, in bytes.
+ * The last admitted transaction may exceed it, so that a transaction of any size can run.
+ */
 const reservedBytesMax = 16 * 1024 * 1024;
-/** A partition that completes nothing for this long, such as one without a quorum, limits only itself. */
+/**
+ * Time without a completed transaction after which a partition's reservations stop counting against other
+ * partitions, in milliseconds. A partition without a quorum thus cannot block the others.
+ */
 const stalledMs = 2_000;
 
 export class ValueBudget {
   private readonly partitions = new Map<number, { bytes: number; progressAt: number }>();
 
-  /** @param defer - Runs a function once, at the end of the current event loop iteration. */
+  /**
+   * Creates an empty memory budget for the values that transactions read.
+   *
+   * @param defer - Runs a function once, at the end of the current event loop iteration.
+   */
   constructor(
     private readonly clock: Pick<Clock, 'now'>,
     private readonly defer: (run: () => void) => void,

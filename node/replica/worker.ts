@@ -44,7 +44,10 @@ const tooLarge: WriteOutcome = {
   type: 'unchanged',
   result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
 };
-/** The coordinator retries this reason until the request's deadline. */
+/**
+ * Rejection of a transaction when the memory budget for large values is exhausted. The coordinator retries it
+ * until the request's deadline.
+ */
 const tooManyValues = notApplied('unavailable', 'too many transactions are reading large values');
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
@@ -63,7 +66,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   private onRing: (ring: RingRecord) => void = () => undefined;
   private readonly clockReading: ClockReading = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
-  /** Stats for metrics. */
+  /** Replication counters and timings, which are exported as metrics. */
   readonly stats: ReplicaStats;
 
   constructor(private readonly options: WorkerOptions) {
@@ -97,7 +100,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.start(this.readClocks(), this.options.recovered));
   }
 
-  /** True if the next tick has no work in progress to advance. */
+  /** True if no timer-driven work is pending, so that `tick` can be called less often. */
   get isIdle(): boolean {
     return this.machine.isIdle && this.checkpoints.isIdle;
   }
@@ -129,7 +132,10 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.onRing = listener;
   }
 
-  /** Sets a listener that runs just before a consistent cut is taken. The cut includes its writes. */
+  /**
+   * Sets a listener that runs just before writes are paused to fix the log positions of a backup. Writes that
+   * the listener submits are included in that backup.
+   */
   onBeforeCut(listener: () => void): void {
     this.beforeCut = listener;
   }
@@ -167,7 +173,10 @@ export class Worker implements WorkerInbox, LocalReplicas {
     return this.machine.context.diskPressure.isHigh;
   }
 
-  /** Totals of the quarantined local stores in the data directory. */
+  /**
+   * Number and total size of the quarantined local stores (database files that were set aside) in the data
+   * directory.
+   */
   get quarantine(): QuarantineTotals {
     return quarantineTotals(this.machine.context.diskPressure.quarantined);
   }
@@ -181,8 +190,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /**
-   * Returns the latest recorded boot of a peer's local store, or null if there is none. Without `storeId`,
-   * the most recently seen local store is used.
+   * Returns what this worker has recorded about the most recent process start of a peer, or null if there is
+   * no record. `storeId` selects one of the peer's local stores, and defaults to the one seen last.
    */
   recordedBoot(peer: WorkerId, storeId = ''): PeerBoot | null {
     const { peerBoots } = this.machine.context;
@@ -318,13 +327,19 @@ export class Worker implements WorkerInbox, LocalReplicas {
     if (state !== undefined) this.controllers.report(controller, { type: 'restore', requestId, ...state });
   }
 
-  /** True if the worker has no data, and no ring that could list its local store. */
+  /**
+   * True if this worker has no data and has not received a ring configuration, so that a backup can be
+   * restored onto it.
+   */
   private get isEmpty(): boolean {
     const hasData = ({ log, lostLog }: Replica) => log.syncedEpoch > 0 || log.lastSeq > 0 || lostLog;
     return this.ring() === null && !this.inspect().some(hasData);
   }
 
-  /** Reads both clocks into a reused object. That is safe because each step copies the values first. */
+  /**
+   * Returns the current monotonic and wall-clock times. The same object is reused for every call, which is
+   * safe because the state machine copies the values.
+   */
   private readClocks(): ClockReading {
     const { clock } = this.options;
     this.clockReading.now = clock.now();
@@ -348,11 +363,17 @@ export class Worker implements WorkerInbox, LocalReplicas {
 
 const corrupt = notApplied('moved', 'a row of this replica is corrupt');
 const malformed = notApplied('unavailable', 'the transaction is malformed');
-/** The scan's progress is cached, so a retry continues it. */
+/**
+ * Rejection of a job claim whose search for an unclaimed job reached its limit. The search's progress is
+ * cached, so a retry continues it.
+ */
 const longQueue = notApplied(
   'unavailable',
   'the queue has many claimed jobs, and the search for an unclaimed one has not finished',
 );
-/** The outcome of all requests after `end`, when the local store may already be closed. */
+/**
+ * The outcome returned for all requests after the worker has been stopped, when its database files may be
+ * closed.
+ */
 const shuttingDown = notApplied('unavailable', 'this worker is shutting down');
 const notEmpty = { failed: 'The worker already has a ring or data.', found: null, made: null };

@@ -9,7 +9,7 @@ import type { LogFile, LogSummary } from './log/log-file.js';
 import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
 
-/** The boot that is starting, and the worker that owns the store. */
+/** Identifies the worker that is opening the local store, and this start of its process (`runId`). */
 export interface StartingBoot {
   worker: string;
   runId: string;
@@ -20,7 +20,8 @@ const anonymousBoot: StartingBoot = { worker: '', runId: '' };
 const applyBytes = 4 * 1024 * 1024;
 
 /**
- * Recovers the store, records the new boot, and returns the recovered state.
+ * Recovers a worker's log and table files after a restart, records this process start in the log file, and
+ * returns the recovered state.
  *
  * @throws DataLossError if the files have lost data.
  * @throws StorageError if they cannot be read or synced.
@@ -60,7 +61,8 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
   if (replica.syncedEpoch === 0) {
     // Keep the rows until a snapshot transfer replaces them.
     if (replica.lostLog) return table.dropStage(partition);
-    // The replica was deleted or never synced, so only its promise is kept.
+    // The replica was deleted or never synced. Drop its rows; the log still keeps the highest epoch that it
+    // promised.
     if (table.partitions().includes(partition)) throwIfFull(table.drop(partition));
     return;
   }

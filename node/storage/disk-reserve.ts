@@ -9,7 +9,8 @@ import path from 'node:path';
 
 const reserveBytes = 8 * 1024 * 1024;
 /**
- * The reserve is deleted at startup if less than this is free, and recreated at `freeSpaceFactor` times its size.
+ * Free disk space that a worker needs to start, in bytes. With less, the reserve file is deleted to make
+ * room.
  */
 const neededBytes = reserveBytes;
 const freeSpaceFactor = 16;
@@ -18,7 +19,8 @@ const reservePath = (directory: string) => path.join(directory, 'reserve');
 const temporaryPath = (directory: string) => path.join(directory, 'reserve.new');
 
 /**
- * Deletes the reserve if the disk is nearly full, and returns whether it did. Call before opening the store.
+ * Deletes the reserve (ballast) file if the disk is nearly full, and returns whether it did. Call it before
+ * opening the database files.
  */
 export function releaseDiskReserve(directory: string): boolean {
   const found = [reservePath(directory), temporaryPath(directory)].filter((file) => existsSync(file));
@@ -29,7 +31,9 @@ export function releaseDiskReserve(directory: string): boolean {
   return true;
 }
 
-/** Recreates the reserve of an open store. Call `ensure` periodically with the disk's free space. */
+/**
+ * Recreates the reserve (ballast) file once the disk has enough free space again. Call `ensure` periodically.
+ */
 export class DiskReserve {
   private isCreating = false;
 
@@ -49,7 +53,10 @@ export class DiskReserve {
       .finally(() => (this.isCreating = false));
   }
 
-  /** Writes random bytes, so that the file system cannot compress the file or store it sparsely. */
+  /**
+   * Creates the reserve file. It contains random bytes, so that the file system cannot compress it or store
+   * it sparsely.
+   */
   private async create(): Promise<void> {
     const temporary = temporaryPath(this.directory);
     try {

@@ -63,7 +63,10 @@ export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
   return groups;
 }
 
-/** Packs the entries of one partition as a single group, whose partition and epoch are unused. */
+/**
+ * Packs the log entries of one partition into a buffer that can be transferred to another thread. The
+ * partition and epoch fields of the format are set to 0.
+ */
 export function packEntries(entries: Entry[]): ArrayBuffer {
   return packGroups([{ partition: 0, epoch: 0, entries }]);
 }

@@ -106,7 +106,10 @@ export class LocalStoreDirectory {
   }
 
   /**
-   * Checks the store's owner. @throws ForeignStoreError if the log is readable and has another cluster or worker.
+   * Checks that the database files belong to this cluster and worker. A missing or unreadable log file
+   * passes.
+   *
+   * @throws ForeignStoreError if the log file records another cluster or worker.
    */
   assertOwner(clusterId: string, worker: string): void {
     if (!existsSync(this.paths.log)) return;
@@ -118,7 +121,10 @@ export class LocalStoreDirectory {
     }
   }
 
-  /** Quarantines the files, and returns their new paths. */
+  /**
+   * Renames the log and table files so that they are no longer used but can be inspected, and returns their
+   * new paths.
+   */
   quarantine(kind: QuarantineKind): string[] {
     return quarantineFiles(this.directory, kind);
   }

@@ -36,7 +36,10 @@ function readProcessName(pid: string): string {
   return readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
 }
 
-/** Why another process holds a file. With `read`, writes still succeed, but the WAL grows meanwhile. */
+/**
+ * The kind of lock that another process holds on a database file. `written` blocks this worker's writes. With
+ * `read`, writes still succeed, but SQLite's write-ahead log grows until the lock is released.
+ */
 export type FileLockReason = 'written' | 'read';
 
 export interface LockedFile {

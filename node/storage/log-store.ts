@@ -38,7 +38,7 @@ import { TableFile } from './table/table-file.js';
 export interface LogStoreOptions {
   paths: StorePaths;
   clusterId: string;
-  /** The boot of the worker that opens the store. */
+  /** Identifies the worker that opens the log, and the current start of its process. */
   boot?: StartingBoot;
   limits: Limits;
   stats: StorageStats;
@@ -54,10 +54,13 @@ export interface LogStoreOptions {
   commitStrategy?: Pick<CommitStrategy, 'shouldCommitInline' | 'recordCommit'>;
 }
 
-/** Maximum number of bytes waiting for the disk. Callers apply backpressure, so exceeding it is fatal. */
+/**
+ * Maximum size of the log commands waiting to be written, in bytes. Callers are expected to apply
+ * backpressure well below it, so exceeding it is a fatal error.
+ */
 const maxQueuedBytes = 1024 * 1024 * 1024;
 const noteDelayMs = 100;
-/** Maximum number of entries located for one read. */
+/** Maximum number of log entries that one read returns. */
 const maxReadEntries = 4_096;
 /** Measures durations on the main thread. */
 const clock = new ThreadClock();
@@ -135,8 +138,8 @@ export class LogStore implements Log {
   }
 
   /**
-   * Space inside the file that is free for new entries, and that is used by entries which may still be
-   * needed.
+   * Space usage inside the log file: `freeBytes` can be reused for new entries, and `usedBytes` holds entries
+   * that may still be needed.
    */
   get fileSpace(): { freeBytes: number; usedBytes: number } {
     const { freeSlots, usedSlots } = this.file;
@@ -177,7 +180,7 @@ export class LogStore implements Log {
     });
   }
 
-  /** Marks all accumulated commands as ready, so that they wait only for the disk. */
+  /** Starts committing all queued log commands, instead of waiting for more to join the batch. */
   private flush(): void {
     if (this.noteTimer !== null) clearTimeout(this.noteTimer);
     this.noteTimer = null;
@@ -218,7 +221,8 @@ export class LogStore implements Log {
   }
 
   /**
-   * Writes on the main thread. Returns null if the file is locked, so that the writer thread waits instead.
+   * Writes a batch to the log file on the main thread. Returns null if another process has locked the file;
+   * the caller then passes the batch to the writer thread, which can wait.
    */
   private writeInline(results: LogResult[], rows: LogRows) {
     const startedAt = clock.now();

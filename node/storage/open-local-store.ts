@@ -38,7 +38,10 @@ export interface OpenLocalStoreOptions {
   onCorruption: (partition: number | null) => void;
   /** Schedules `run` once, at the end of this event loop iteration. Defaults to `queueMicrotask`. */
   endOfTurn?: (run: () => void) => void;
-  /** Like `endOfTurn`, but for slow work that must run after everything else. Defaults to `endOfTurn`. */
+  /**
+   * Schedules slow work to run once, after all other work of this event loop iteration. Defaults to
+   * `endOfTurn`.
+   */
   afterTurn?: (run: () => void) => void;
   /**
    * Rows per second that the background scrub verifies. 0 disables it. The default depends on the table size.
@@ -72,7 +75,10 @@ export interface LocalStore {
   close(): Promise<void>;
 }
 
-/** Target size of the log's WAL as a share of its limit. It grows several times larger if checkpoints lag. */
+/**
+ * Size at which the log file's SQLite write-ahead log is checkpointed, as a fraction of its size limit. The
+ * margin allows for checkpoints that lag behind.
+ */
 const targetWalShare = 1 / 4;
 /** Delay between attempts to open files that another process has locked. */
 const lockRetryMs = 500;

@@ -33,8 +33,9 @@ export class PolicyFile implements PolicyStore {
   }
 
   /**
-   * Validates and persists a policy, in call order. A failed write still counts as success, so that a full or
-   * faulty disk cannot block a revocation.
+   * Validates an access policy and writes it to disk. Concurrent calls are written in order. `done` reports
+   * only validity and ignores write errors, so that a faulty disk cannot prevent permissions from being
+   * revoked.
    */
   save(policy: SerializedPolicy, done: (isValid: boolean) => void): void {
     const problem = validatePolicy(policy);

@@ -16,7 +16,10 @@ import { syncPath } from '../../platform/file-sync.js';
 /** Kind of quarantine: `disowned` may be deleted to free space, `kept` is retained for manual review. */
 export type QuarantineKind = 'disowned' | 'kept';
 
-/** The log is renamed first, because the remaining files are not a valid store without it. */
+/**
+ * The database files of a local store, in the order in which they are renamed for quarantine. The log comes
+ * first, because the remaining files are not a valid store without it.
+ */
 const files = ['log.db', 'table.db'] as const;
 const sidecars = ['', '-wal', '-shm'] as const;
 const requestPrefix = 'take-back-';
@@ -53,7 +56,8 @@ export async function listQuarantinedStores(directory: string): Promise<Quaranti
 }
 
 /**
- * Returns the number for the next quarantined store. It exceeds all existing ones, so the highest is latest.
+ * Returns the number to assign to the next quarantined store, which is one more than the highest in the
+ * directory.
  */
 export function nextQuarantineNumber(directory: string): number {
   return Math.max(0, ...parseNames(readdirSync(directory)).map(({ number }) => number)) + 1;
@@ -93,10 +97,11 @@ export function quarantinedFilePath(
 }
 
 /**
- * Quarantines the store and returns the new paths. The caller must hold the directory lock.
+ * Quarantines the local store by renaming its database files, and returns their new paths. The caller must
+ * hold the directory lock.
  *
- * An interrupted quarantine is finished with its original kind and number. Otherwise half of a `kept` store
- * could get a `disowned` name and be deleted.
+ * If an earlier quarantine was interrupted, it is completed instead. Otherwise some files of a store that
+ * must be retained could be marked as deletable.
  */
 export function quarantineFiles(directory: string, requestedKind: QuarantineKind): string[] {
   const marker =
@@ -118,7 +123,8 @@ export function quarantineFiles(directory: string, requestedKind: QuarantineKind
 }
 
 /**
- * Returns the marker of an interrupted quarantine, or undefined if there is none or the log is not renamed.
+ * Returns the name of the marker file left by a quarantine that was interrupted after it renamed the log
+ * file. Returns undefined if there is none.
  */
 export function findInterruptedQuarantine(directory: string): string | undefined {
   const names = readdirSync(directory);
@@ -130,7 +136,10 @@ function deleteMarkers(directory: string, except?: string): void {
   for (const name of markers) rmSync(path.join(directory, name), { force: true });
 }
 
-/** Creates a marker. It is an empty file, so that this works on a full disk. */
+/**
+ * Creates a marker file that records an operation in progress. The file is empty, so that this works on a
+ * full disk.
+ */
 function createMarker(directory: string, name: string): void {
   closeSync(openSync(path.join(directory, name), 'w'));
   syncPath(directory);
@@ -169,7 +178,7 @@ function isRequestMarker(name: string): boolean {
   return name.startsWith(requestPrefix) && /^\d+$/.test(name.slice(requestPrefix.length));
 }
 
-/** Deletes the files of a quarantined store, unless it is `kept`. */
+/** Deletes the files of a quarantined store, unless it is retained for manual review. */
 export async function deleteQuarantinedStore(directory: string, number: number): Promise<void> {
   for (const { name, kind, ...file } of parseNames(await readdir(directory))) {
     if (file.number === number && kind === 'disowned') await rm(path.join(directory, name), { force: true });

@@ -16,14 +16,17 @@ import { isRuleEnabled } from '../../core/safety-rules.js';
 import { ForeignStoreError, isDiskFullError } from './storage-error.js';
 
 export interface Migration {
-  /** Consecutive. The first migration creates the oldest supported schema; lower numbers are never reused. */
+  /**
+   * Schema version that the migration produces. Versions are consecutive, starting at the oldest supported
+   * schema.
+   */
   number: number;
   /** If set, the migration runs only when data of this format is written. Such migrations must come last. */
   dataFormat?: number;
   sql: string;
   /**
-   * First migration only: runs instead of `sql` on a file with the preceding number. Release 0.2.0 creates files
-   * with that number and raises it lazily, so they also occur in clusters that use data format 2.
+   * SQL that upgrades an existing file from the preceding schema version, used instead of `sql`. Only the
+   * first migration has it, because release 0.2.0 still creates files with that older version.
    */
   upgradeSql?: string;
 }

@@ -33,13 +33,17 @@ export class DataDirectoryLockedError extends Error {
   override readonly name = 'DataDirectoryLockedError';
 }
 
-/** The files belong to something else: another cluster or an unsupported release. They must not be modified. */
+/**
+ * Thrown when the database files belong to another cluster, another worker or an unsupported release. They
+ * must not be modified.
+ */
 export class ForeignStoreError extends Error {
   override readonly name = 'ForeignStoreError';
 }
 
 /**
- * Returns the SQLite error code, or '' for other errors. `instanceof` fails if the module is loaded twice.
+ * Returns the SQLite error code, or '' for other errors. It inspects `code` instead of using `instanceof`,
+ * which would fail if the SQLite module were loaded twice.
  */
 export function sqliteCode(error: unknown): string {
   if (typeof error !== 'object' || error === null || !('code' in error)) return '';

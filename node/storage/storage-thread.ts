@@ -49,8 +49,10 @@ export class StorageThread<Request, Reply extends { type: string }> {
   private ended = false;
 
   /**
+   * Starts a storage thread.
+   *
    * @param file - The thread's entry point, relative to this module.
-   * @param onFailure - Called at most once. No replies follow it.
+   * @param onFailure - Called at most once, if the thread fails or exits unexpectedly. No replies follow it.
    */
   constructor(
     file: string,

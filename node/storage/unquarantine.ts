@@ -101,7 +101,10 @@ export function runAndLogPendingUnquarantine(directory: string, logger: Logger):
   }
 }
 
-/** Resolves the store's number. It runs before locking, which would create a file in a mistyped directory. */
+/**
+ * Returns the number of the quarantined store to restore: `requested`, or the latest if that is null. Call it
+ * before locking the directory, because locking would create a file in a mistyped path.
+ */
 function resolveNumber(directory: string, requested: number | null): number {
   if (!existsSync(directory)) throw new UnquarantineError(`directory ${directory} does not exist`);
   if (requested !== null && isFinishing(directory, requested)) return requested;

@@ -8,7 +8,10 @@ import { FileLockedError, isDiskFullError, isLockError } from './storage-error.j
 /** How long a checkpoint waits for another reader of the file. */
 const readerWaitMs = 200;
 const maxLimitBytes = 64 * 1024 * 1024;
-/** Share of the disk, about a third of the reserve that new values must leave free. */
+/**
+ * Size limit of a SQLite write-ahead log, as a fraction of the disk. It is about a third of the disk space
+ * that is kept in reserve.
+ */
 const diskShare = 1 / 64;
 
 interface CheckpointResult {

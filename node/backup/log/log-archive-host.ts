@@ -1,8 +1,10 @@
 /**
- * Hosts the log archiving sessions that controllers have started on this worker, each with a child process.
+ * Supervises the log archiving sessions that controllers have started on this worker. Each has a child
+ * process.
  *
- * A session keeps running for a while after its controller disconnects, so that the next controller can
- * collect its files. The entries may have been compacted out of the logs by then.
+ * A session keeps running for a while after its controller disconnects, so that the next controller can take
+ * over the files that it uploaded. Otherwise, entries compacted in the meantime would be missing from the
+ * archive.
  */
 import type {
   LogArchiveCommand,
@@ -31,7 +33,10 @@ interface SessionEntry {
   controller: string | null;
   session: LogArchiveSession;
   location: LogArchiveLocation;
-  /** Remaining polls before a session without a controller ends. */
+  /**
+   * Number of polls left until this session is ended. It counts down only while the controller is
+   * disconnected.
+   */
   pollsLeft: number;
 }
 
@@ -83,7 +88,8 @@ export class LogArchiveSupervisor {
     const orphaned = this.sessions.find((entry) => isOrphaned(entry) && isSame(entry));
     const report = (sessionReport: LogArchiveReport) => this.options.report(controller, sessionReport);
     if (orphaned === undefined) return report({ type: 'gathered', run });
-    // The new controller's own session has only looked up the latest restore point, so it can be discarded.
+    // The new controller takes over the disconnected session. Its own session has archived nothing yet, so
+    // end it.
     if (own !== orphaned) this.end(own);
     Object.assign(orphaned, { controller, location: { run, target, directory, branch } });
     orphaned.session.gather(run, report);

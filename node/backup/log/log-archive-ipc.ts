@@ -1,7 +1,7 @@
 /** IPC messages between a worker and the child process that archives its log. */
 import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 
-/** Identifies an archiving session and its location. */
+/** Identifies a log archiving session, and the backup target and directory that it writes to. */
 export type LogArchiveLocation = Pick<
   LogArchiveCommandOf<'findLatest'>,
   'run' | 'target' | 'directory' | 'branch'

@@ -16,12 +16,18 @@ import type { Child } from '../supervisor.js';
 
 type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 
-/** Number of `stored` reports to retain. It exceeds the number of files between two restore points. */
+/**
+ * Number of recent file upload reports to keep for resending. It exceeds the number of files that are
+ * uploaded between two restore points.
+ */
 const maxStoredReports = 128;
 
 export class LogArchiveSession {
   private readonly committedFeed: CommittedFeed;
-  /** Positions that the current file must reach before it is closed, or null if no `seal` is pending. */
+  /**
+   * Log positions that the current archive file must include before it is closed and uploaded. Null unless
+   * the controller has requested this with a `seal` command.
+   */
   private pendingSeal: readonly PartitionPosition[] | null = null;
   /** Number of the restore point that the child is writing, or null if there is none. */
   private pendingRestorePoint: number | null = null;
@@ -64,7 +70,10 @@ export class LogArchiveSession {
     return this.committedFeed.partitions.length > 0;
   }
 
-  /** Hands the session over to a new controller: stops following, and reports all stored files to it. */
+  /**
+   * Hands this session over to a new controller. The session stops reading log entries, and reports its
+   * uploaded files to that controller.
+   */
   gather(run: string, report: (report: LogArchiveReport) => void): void {
     this.run = run;
     this.report = report;
@@ -155,7 +164,10 @@ export class LogArchiveSession {
     return true;
   }
 
-  /** Forwards a pending `seal` command once the child has been sent all entries up to its positions. */
+  /**
+   * Tells the child process to close and upload its current file, if the controller requested that and all
+   * log entries that the file must include have been sent.
+   */
   private seal(): void {
     const isBehind = ({ partition, seq }: PartitionPosition) =>
       (this.committedFeed.readSeq(partition) ?? seq) < seq;

@@ -35,7 +35,10 @@ export interface LogArchiverOptions {
   location: LogArchiveLocation;
   worker: string;
   target: BackupTarget;
-  /** Unique attempt ID, included in all file names. */
+  /**
+   * Random ID of this archiver process. It is included in all file names, so that no two processes write the
+   * same file.
+   */
   attempt: string;
   /** Size at which a file is closed and the next one is started. Defaults to 16 MiB. */
   fileBytes?: number;
@@ -73,7 +76,7 @@ export class LogArchiver {
   private lastRestorePoint = '';
   /** Promise chain that processes messages sequentially, in order of arrival. */
   private queue: Promise<void> = Promise.resolve();
-  /** Upload of the previous file. */
+  /** Resolves when the previous log file has been uploaded. */
   private upload: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: LogArchiverOptions) {
@@ -166,7 +169,10 @@ export class LogArchiver {
     this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
   }
 
-  /** Reports an unusable base backup, and returns false if the previous restore point is missing. */
+  /**
+   * Checks the files that a new restore point depends on. Notifies the controller if the base backup is
+   * unusable, and returns false if the previous restore point is missing.
+   */
   private async checkDependencies(command: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { number, continues, base } = command;
     const { target, location } = this.options;
@@ -195,7 +201,8 @@ export class LogArchiver {
   }
 
   /**
-   * Reads the latest restore point. Returns null if it is corrupt or unsupported, which starts a new range.
+   * Reads the latest restore point. Returns null if it is corrupt or has an unsupported format, in which case
+   * the archive does not continue from it.
    */
   private async readLatest(file: RestorePointFile): Promise<LatestRestorePoint | null> {
     try {

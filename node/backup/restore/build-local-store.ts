@@ -30,7 +30,10 @@ export interface RestoredPartition {
 export interface LocalStorePlan {
   directory: string;
   clusterId: string;
-  /** A random local store ID, used if the files do not exist yet. */
+  /**
+   * Random ID for the new local store (the worker's database files). Ignored when resuming with existing
+   * files.
+   */
   newStoreId: string;
   limits: IdempotencyLimits;
   restoreCommand: Pick<RestoreCommand, 'epoch' | 'partitions'>;
@@ -40,7 +43,10 @@ export interface LocalStorePlan {
 const chunkBytes = 1024 * 1024;
 /** Approximate size of a record excluding its content, in bytes. */
 const recordBytes = 200;
-/** Snapshot number of the restored data. Later snapshot transfers use much higher numbers. */
+/**
+ * Number under which the restored data is installed, as if it were a snapshot from another replica. Real
+ * snapshot transfers use much higher numbers, so they always supersede it.
+ */
 const snapshotNumber = 1;
 
 /**
@@ -98,7 +104,10 @@ function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: numb
   return isInstalled && log.replica(partition)?.syncedEpoch === epoch;
 }
 
-/** Loads one partition like a snapshot: stages the rows, switches the log to them, and installs them. */
+/**
+ * Writes one restored partition to the log and table files, with the same steps as a snapshot received from
+ * another replica: stage the rows, reset the log to their position, and install them.
+ */
 function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: number): void {
   const { partition, seq } = source;
   let chunk = 0;
@@ -155,7 +164,10 @@ function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator
   yield logTimeRecord(partition, seq, logTime);
 }
 
-/** Rewrites the epoch in a transaction result, which is a string with one character per byte. */
+/**
+ * Replaces the replication epoch of the versions in a stored transaction result, which is encoded as a
+ * Latin-1 string.
+ */
 function rewriteResult(result: string, epoch: number): string {
   return Buffer.from(rewriteResultEpoch(Buffer.from(result, 'latin1'), epoch)).toString('latin1');
 }

@@ -1,4 +1,7 @@
-/** The child process side of `key-reader.ts`. It is the only part of a key restore that accesses the target. */
+/**
+ * Child process that reads keys from a backup on behalf of `key-reader.ts`. During a key restore, only this
+ * process accesses the backup target.
+ */
 import { KeySource } from '../../../backup/read/key-source.js';
 import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
 import { createPrivateDirectory } from '../../../platform/private-directory.js';

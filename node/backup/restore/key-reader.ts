@@ -12,7 +12,7 @@ export type KeyReaderResponse =
   | { type: 'found'; found: SelectedSource }
   | { type: 'part'; batch: KeyBatch }
   | { type: 'over' }
-  /** `isTransient` indicates a transient failure that can be retried. */
+  /** Reading the backup failed. If `isTransient` is true, a retry may succeed. */
   | { type: 'failed'; reason: string; isTransient?: boolean };
 
 export class KeyReader {
@@ -22,7 +22,10 @@ export class KeyReader {
     (reason) => this.onExit(reason),
   );
   private onResponse: (response: KeyReaderResponse) => void = () => undefined;
-  /** The response to every request after the child has exited. */
+  /**
+   * Failure response that is returned for every request once the child process has exited. Null while it is
+   * running.
+   */
   private exitResponse: KeyReaderResponse | null = null;
   private prefetched: Promise<KeyReaderResponse> | null = null;
 

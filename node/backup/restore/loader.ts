@@ -22,7 +22,10 @@ import { RestoreStagingDirectory } from './staging-directory.js';
 export interface LoaderTask {
   /** A `RestoreSpec` as JSON. */
   specJson: string;
-  /** The partitions to load, or null to only select the backup. */
+  /**
+   * The controller's command that lists the partitions to load. If null, the loader only selects the backup
+   * and reports it.
+   */
   command: RestoreCommand | null;
   dataDir: string;
   clusterId: string;
@@ -34,7 +37,7 @@ export type LoaderReport =
   | { type: 'found'; found: FoundBackup }
   | { type: 'loaded'; count: number }
   | { type: 'whole'; storeId: string }
-  /** `isPermanent`: retrying the same request cannot succeed. */
+  /** Loading the backup failed. If `isPermanent` is true, retrying the same request cannot succeed. */
   | { type: 'failed'; reason: string; isPermanent: boolean };
 
 type Send = (report: LoaderReport) => void;
@@ -101,7 +104,9 @@ async function load(
   }
 }
 
-/** Returns an empty partition in place of one that a partial backup lacks. */
+/**
+ * Opens one partition of the backup. If the backup is partial and lacks that partition, returns an empty one.
+ */
 async function readPartition(source: PointInTimeReader, partition: number): Promise<RestoredPartition> {
   const { manifest } = source;
   if (manifest.outcome === 'good' || !missingPartitions(manifest).includes(partition))
@@ -116,7 +121,10 @@ async function readPartition(source: PointInTimeReader, partition: number): Prom
   };
 }
 
-/** Selects the recovery point. Its data files are checked while they are loaded. */
+/**
+ * Selects the backup and point in time to restore. The data files are not verified here, but later while they
+ * are loaded.
+ */
 async function selectRecoveryPoint(target: BackupTarget, spec: RestoreSpec): Promise<FoundBackup> {
   const catalog = await BackupCatalog.open(target);
   const point = await catalog.selectIntact(spec, (point) => catalog.checkKeys(point));
@@ -129,7 +137,10 @@ async function selectRecoveryPoint(target: BackupTarget, spec: RestoreSpec): Pro
   return toFoundBackup(formatRecoveryPoint(point), manifest, { instantMs: point.wallMs, highestEpoch });
 }
 
-/** Errors of the target or the local disk, a missing key and an empty target can be fixed while retrying. */
+/**
+ * Returns whether retrying a restore after this error is pointless. Storage errors, a missing decryption key
+ * and an empty backup target are not permanent, because an administrator can fix them between retries.
+ */
 function isPermanent(error: unknown): boolean {
   return error instanceof CorruptBackupError || (error instanceof BackupSelectionError && !error.isEmpty);
 }

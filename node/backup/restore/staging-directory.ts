@@ -57,8 +57,8 @@ export class RestoreStagingDirectory {
   }
 
   /**
-   * Starts a restore, unless the same one is in progress. A different one is deleted if it is incomplete, and
-   * retained otherwise.
+   * Prepares the staging directory for a restore, unless the same restore is already in progress. The files
+   * of a different, earlier restore are deleted if they are incomplete, and moved aside otherwise.
    */
   begin(started: StartedRestore): void {
     const before = this.readStarted();
@@ -74,7 +74,10 @@ export class RestoreStagingDirectory {
     writeAtomically(this.directory, 'whole.json', JSON.stringify({ storeId }));
   }
 
-  /** Marks a local store to be swapped in on the next boot. `storeId` must be one of `completeStoreIds`. */
+  /**
+   * Marks a restored local store to replace the current one when the worker next starts. `storeId` must be
+   * one of `completeStoreIds`.
+   */
   markForInstall(storeId: string): void {
     const directory = this.listDirectories().find((one) => readStoreId(one) === storeId);
     if (directory !== undefined) writeAtomically(directory, 'take', '');
@@ -90,11 +93,12 @@ export class RestoreStagingDirectory {
   }
 
   /**
-   * At startup, swaps in the marked local store and quarantines the empty one. If it is interrupted, the next
-   * boot completes it.
+   * At startup, moves the restored database files selected by `markForInstall` into the data directory, and
+   * quarantines the empty ones that were there. If this is interrupted, the next startup completes it.
    *
-   * @returns Whether a local store was marked.
-   * @throws `DataDirectoryLockedError` or `ForeignStoreError` if the data directory is in use or belongs to another worker.
+   * @returns Whether a restored local store had been marked.
+   * @throws `DataDirectoryLockedError` or `ForeignStoreError` if the data directory is in use or belongs to
+   *   another worker.
    */
   installMarked(clusterId: string, worker: string): boolean {
     const directory = this.listDirectories().find((one) => existsSync(path.join(one, 'take')));

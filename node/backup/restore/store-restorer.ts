@@ -1,6 +1,7 @@
 /**
- * Restores a worker's local store from a backup. Starts the loader process, tracks its progress, and restarts
- * the worker on the restored local store once the ring lists it.
+ * Restores a worker's local store (its database files) from a backup. Starts the loader process and tracks
+ * its progress. Once the ring configuration assigns replicas to the restored store, restarts the worker to
+ * use it.
  */
 import {
   isPermanentFailure,
@@ -56,7 +57,7 @@ export class LocalStoreRestorer implements Restorer {
     // Discard the progress of a different restore request.
     if (this.specJson !== specJson) this.state = initialState;
     this.specJson = specJson;
-    // Final until the request changes or the worker restarts.
+    // A permanent failure is not retried until the request changes or the worker restarts.
     if (isPermanentFailure(this.state.failed)) return this.state;
     // An older command comes from a controller that has not seen the newer one. This response informs it.
     const isOlder = command !== null && command.epoch < (this.state.made?.epoch ?? 0);
@@ -114,7 +115,11 @@ export class LocalStoreRestorer implements Restorer {
     this.retryAt = this.options.clock.now() + retryDelayMs;
   }
 
-  /** Restarts the worker if the ring lists a restored local store. `storeId` identifies the one in use. */
+  /**
+   * Handles a new ring configuration. If it assigns replicas to a restored local store, restarts the worker
+   * to use that store; otherwise deletes all restored stores. `storeId` is the ID of the store currently in
+   * use.
+   */
   ringChanged(ring: RingRecord, storeId: string): void {
     const { worker, restart } = this.options;
     if (!this.mayBeListed) return;

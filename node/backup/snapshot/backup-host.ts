@@ -50,7 +50,10 @@ export class BackupSupervisor {
     this.startSession(controller, { run, target, directory, id }).handleCommand(command);
   }
 
-  /** Reports a failure immediately. Otherwise the controller would wait until the backup's deadline. */
+  /**
+   * Rejects a backup command because too many sessions are running. The failure is reported immediately, so
+   * that the controller does not wait until the backup's deadline.
+   */
   private reject(controller: string, command: Exclude<BackupCommand, { type: 'end' }>): void {
     const rejected = this.createSession(controller, command.run, {
       send: () => undefined,

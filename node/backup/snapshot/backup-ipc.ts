@@ -7,13 +7,19 @@ export type BackupLocation = Pick<BackupCommandOf<'archive'>, 'run' | 'target' |
 export type BackupWriterCommand =
   | { type: 'begin'; location: BackupLocation; worker: string; tablePath: string }
   | { type: 'archive'; partitions: number[] }
-  /** Entries committed after `afterSeq` will be sent from now on. `readId` identifies this read attempt. */
+  /**
+   * Announces that the worker will send the partition's entries after `afterSeq`. `readId` identifies this
+   * attempt to back up the partition.
+   */
   | { type: 'following'; partition: number; readId: number; epoch: number; afterSeq: number }
   /** Committed entries, encoded by `packGroups`. */
   | { type: 'entries'; packed: Uint8Array }
   /** The child must discard its state for the partition. */
   | { type: 'drop'; partition: number }
-  /** All entries up to these positions have been sent. */
+  /**
+   * Tells the child process to upload its remaining log entries. All entries up to the positions in `items`
+   * have been sent to it.
+   */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
   | { type: 'survey'; command: BackupCommandOf<'survey' | 'prune'> };
@@ -23,7 +29,10 @@ export type BackupWriterReport =
   | { type: 'follow'; partition: number }
   /** Acknowledges that `bytes` of entries have been processed. */
   | { type: 'taken'; bytes: number }
-  /** A report for the controller. `readId` is the read attempt that it refers to, or 0 for none. */
+  /**
+   * A report to forward to the controller. `readId` identifies the attempt to back up a partition that the
+   * report is about, or is 0 if it is about none.
+   */
   | { type: 'report'; readId: number; report: BackupReport }
   /** A row does not match its checksum. */
   | { type: 'damaged'; partition: number; reason: string }

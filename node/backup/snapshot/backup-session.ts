@@ -1,7 +1,8 @@
 /**
  * The part of a backup session that runs on the worker's main thread. It sends the committed entries of the
- * assigned partitions to the child process and forwards the child's reports to the controller. If a log is
- * compacted before its entries were sent, the partition is reported as lost so that it is read again.
+ * assigned partitions to the child process, and forwards the child's reports to the controller. If a log is
+ * compacted before its entries were sent, it reports that partition as failed, and the controller backs it up
+ * again.
  */
 import {
   sanitizeReason,
@@ -23,7 +24,10 @@ export interface BackupReplicas extends FeedReplicas {
 export class BackupSession {
   /** Partitions assigned to the child, including those that are still queued. */
   private readonly assigned = new Set<number>();
-  /** ID of the current read attempt of each partition that the child is reading or has read. */
+  /**
+   * For each partition that the child process is reading or has read, the ID of the latest attempt. Reports
+   * about earlier attempts are ignored.
+   */
   private readonly readIds = new Map<number, number>();
   private readId = 0;
   private readonly committedFeed: CommittedFeed;
@@ -73,8 +77,8 @@ export class BackupSession {
   }
 
   /**
-   * Replaces a `seq` of 0 with the replica's current commit position. The end must be fixed, because the feed
-   * never runs empty while clients keep writing.
+   * Returns the log position at which a partition's backup ends. If the controller gave none (`seq` is 0),
+   * this is the replica's current commit position. A fixed end is needed because clients may keep writing.
    */
   private resolveEndSeq({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
     return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };
@@ -119,7 +123,8 @@ export class BackupSession {
   }
 
   /**
-   * Starts feeding entries after the applied position, which the child's later table read is sure to cover.
+   * Starts sending a partition's log entries to the child process, beginning after the last applied entry.
+   * The child reads the rows afterwards, so rows and entries together have no gap.
    */
   private follow(partition: number): void {
     const log = this.replica(partition)?.log;
@@ -154,7 +159,10 @@ export class BackupSession {
     if (!this.isEnded) this.finish();
   }
 
-  /** Forwards a pending `finish` command once the child has been sent all entries up to its positions. */
+  /**
+   * Forwards the controller's pending `finish` command to the child process, once all log entries up to the
+   * command's positions have been sent.
+   */
   private finish(): void {
     const { pendingFinish } = this;
     if (pendingFinish === null) return;

@@ -26,7 +26,10 @@ export interface BackupWriterOptions {
   worker: string;
   tablePath: string;
   target: BackupTarget;
-  /** Unique attempt ID, included in all file names. */
+  /**
+   * Random ID of this writer process. It is included in all file names, so that no two processes write the
+   * same file.
+   */
   attempt: string;
   /** Size at which a file is closed and the next one is started. Defaults to `targetFileBytes`. */
   fileBytes?: number;
@@ -37,9 +40,9 @@ export interface BackupWriterOptions {
 interface PartitionRead {
   readId: number;
   epoch: number;
-  /** The worker sends the entries after this position. */
+  /** Log position after which the worker sends this partition's committed entries. */
   afterSeq: number;
-  /** Position up to which committed entries have been added to the tail. */
+  /** Log position up to which committed entries have been written to the backup's tail files. */
   through: number;
   onFollowing: () => void;
 }
@@ -76,7 +79,8 @@ export class BackupWriter {
   private readonly tailFiles: BackupFile[] = [];
   private tailCount = 0;
   /**
-   * Upload of the previous tail file. It runs in the background so that a slow target does not block entries.
+   * Resolves when the previous file of log entries has been uploaded. The upload runs in the background, so
+   * that a slow backup target does not block incoming entries.
    */
   private upload: Promise<void> = Promise.resolve();
   /** Promise chain that processes messages sequentially, in order of arrival. */
@@ -158,7 +162,10 @@ export class BackupWriter {
     }
   }
 
-  /** Subscribes to committed entries before any row is read, so there is no gap between rows and tail. */
+  /**
+   * Asks the worker to send a partition's committed log entries, and waits for its confirmation. This must
+   * precede reading the rows, so that no write in between is missed.
+   */
   private async follow(partition: number): Promise<PartitionRead> {
     const initial = { readId: 0, epoch: 0, afterSeq: 0, through: 0 };
     const read: PartitionRead = { ...initial, onFollowing: () => undefined };
@@ -233,7 +240,10 @@ export class BackupWriter {
     this.report({ type: 'finished', run, round, items, files: [...this.tailFiles] });
   }
 
-  /** Fails all partitions after part of the tail was lost, since none of them can reach a cut without it. */
+  /**
+   * Reports the backup of all partitions as failed. Called when log entries could not be stored, because no
+   * partition can be restored consistently without them.
+   */
   private failAll(reason: string): void {
     const partitions = [...this.reads.keys()];
     for (const partition of partitions) this.drop(partition);

@@ -12,7 +12,10 @@ const uncontendedCpuRatio = 0.8;
 const sleepFactor = 6;
 const maxSleepMs = 500;
 
-/** Runs a step of a few milliseconds, then yields to the event loop, or sleeps if the CPU was contended. */
+/**
+ * Runs `work`, which should take a few milliseconds, and then yields to the event loop. If `work` had to
+ * compete for the CPU, sleeps instead, to leave the CPU to other processes.
+ */
 export async function runThrottled<Result>(work: () => Result): Promise<Result> {
   const startedAtMs = performance.now();
   const before = process.cpuUsage();

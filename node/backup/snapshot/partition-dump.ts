@@ -22,9 +22,12 @@ export class CorruptPartitionError extends Error {
 
 export interface DumpedPartition {
   partition: number;
-  /** Epoch in which this replica is synced. */
+  /** Replication epoch in which this replica last synchronized its log with the leader. */
   epoch: number;
-  /** Applied position when the backup of the partition started. Later reads must reflect at least this. */
+  /**
+   * Log position that had been applied to the table when the partition's backup started. The rows read must
+   * be at least this recent.
+   */
   afterSeq: number;
 }
 
@@ -42,7 +45,11 @@ const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
 export class PartitionDumper {
-  /** @param fileBytes - Size at which a file is closed and the next one is started. */
+  /**
+   * Creates a dumper that reads the table file at `path`.
+   *
+   * @param fileBytes - Size at which a backup file is closed and the next one is started.
+   */
   constructor(
     private readonly path: string,
     private readonly fileBytes: number,

@@ -1,12 +1,15 @@
 /** Runs many independent operations with bounded concurrency. Operations on the same key run in order. */
 import { thresholds } from '../../../core/thresholds.js';
 
-/** A read counts as this many writes in flight, because it returns a value of unknown size. */
+/**
+ * Weight of a read against a batch's concurrency limit, where a write counts as 1. Reads weigh more because
+ * they return a value of unknown size.
+ */
 export const readWeight = 8;
 
 export interface ItemRunner<Item> {
   keyOf(item: Item): string;
-  /** Returns how much of `thresholds.batchWritesInFlight` an item uses while it runs. */
+  /** Returns the item's weight against the concurrency limit, `thresholds.batchWritesInFlight`. */
   weightOf(item: Item): number;
   /** Runs an item and calls `onItemDone` once, possibly before returning. */
   run(item: Item, index: number, onItemDone: () => void): void;
@@ -52,7 +55,7 @@ export class KeyOrderedRun<Item> {
     this.isDispatching = false;
   }
 
-  /** Returns the index of the next item whose key is idle, or null if there is none. */
+  /** Returns the index of the next item whose key has no operation in flight, or null if there is none. */
   private takeNext(): number | null {
     while (this.next < this.items.length) {
       const index = this.next;

@@ -29,7 +29,10 @@ export interface CoordinatorOptions {
    * by peers.
    */
   maxRequests?: number;
-  /** Maximum total size of the values in flight. Like `maxRequests`, it applies to both groups separately. */
+  /**
+   * Maximum total size of the values in flight, in bytes. It applies separately to client requests and to
+   * requests forwarded by peers.
+   */
   maxRequestBytes?: number;
 }
 

@@ -103,8 +103,8 @@ export class Coordinator {
   }
 
   /**
-   * Executes a read, with the same callback rules as {@link write}. The returned value may share memory with
-   * a frame: use it in the current event loop iteration or copy it.
+   * Executes a read and calls `done` exactly once. The returned value may share memory with a network buffer,
+   * so use it in the current event loop iteration or copy it.
    */
   read(operation: ReadOperation, done: ReadCallback): void {
     this.begin(createReadRequest(operation, this.deadline(), done));
@@ -146,7 +146,10 @@ export class Coordinator {
     }
   }
 
-  /** Retries the requests that a newer ring affects. The others keep waiting. */
+  /**
+   * Handles a new ring configuration by retrying the waiting requests that it affects. Other requests keep
+   * waiting.
+   */
   ringChanged(): void {
     const ring = this.options.local.ring();
     if (ring === null) return;
@@ -234,7 +237,8 @@ export class Coordinator {
   }
 
   /**
-   * Forwards a large write once the connection has capacity. Until it is sent, it is definitely not applied.
+   * Forwards a large write to a peer once the connection's send queue has room. If the write times out while
+   * waiting, it can be reported as definitely not applied.
    */
   private forwardWhenWritable(request: Request, peer: WorkerId, record: PartitionRecord): void {
     if (this.options.whenWritable === undefined) return this.forward(request, peer, record);
@@ -296,8 +300,8 @@ export class Coordinator {
   }
 
   /**
-   * Retries a read whose previous attempt is still outstanding. This is unsafe for writes, which could be
-   * applied twice.
+   * Sends a read again without waiting for the response to its previous attempt. Only reads can be resent
+   * like this, because a write could be applied twice.
    */
   private resendRead(request: ReadRequest): void {
     this.outbound.supersede(request);

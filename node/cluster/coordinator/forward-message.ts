@@ -12,7 +12,7 @@ import { notApplied } from '../../../core/replication/primary/admission.js';
 export interface ForwardHeader {
   id: number;
   partition: number;
-  /** Epoch of the configuration that the sender used for routing. */
+  /** The partition's replication epoch according to the sender's ring configuration. */
   epoch: number;
   deadlineMs: number;
 }
@@ -26,9 +26,10 @@ function wireText(text: string): string {
 }
 
 /**
- * Builds the message that forwards a write.
+ * Builds the message that forwards a write to another worker.
  *
- * @param headOnly - Requests version-only reads. The peer must have the `tx` capability.
+ * @param headOnly - If true, the transaction's reads return only versions, without values. The peer must have
+ *   the `tx` capability.
  */
 export function toForwardWriteMessage(
   header: ForwardHeader,
@@ -137,7 +138,8 @@ export function toTransactionReply(
 }
 
 /**
- * Converts a transaction response to an outcome. The result is copied, because it shares memory with a frame.
+ * Converts a peer's transaction response to a write outcome. The result is copied, because the message shares
+ * memory with a network buffer.
  */
 function toTransactionOutcome(message: PeerMessageOf<'transactionReply'>, partition: number): WriteOutcome {
   const result = message.body.slice();

@@ -108,7 +108,10 @@ export class Gateway implements KvBackend {
     this.watches.ringChanged();
   }
 
-  /** Records the current log time in each partition that has TTLs, so that a consistent cut includes it. */
+  /**
+   * Appends a log entry with the current time to each partition that has TTLs. Called before a backup fixes
+   * its log positions, so that restored keys have accurate remaining TTLs.
+   */
   checkpointClocks(): void {
     this.expiry.clockCheckpoints.writeAll();
   }

@@ -26,15 +26,18 @@ import {
 import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /**
- * Minimum distance between the request IDs of different boots. A boot's first ID is its wall clock time in
- * milliseconds times 1,000, so this corresponds to one second. A duplicate on one connection is never that
- * far behind.
+ * Difference between two request IDs at which they are assumed to come from different starts of the sending
+ * process. A process's first ID is the wall-clock time in milliseconds times 1,000, so this corresponds to
+ * one second.
  */
 const minBootDistance = 1_000_000;
 const maxTrackedBoots = 4;
 /** Size of the low-priority queue to one peer above which large read responses are rejected, in bytes. */
 const bulkBytesMax = 32 * 1024 * 1024;
-/** Higher than the limit for reads, which are cheaper to repeat than transactions. */
+/**
+ * Size of the send queue to one peer above which large transaction results are dropped, in bytes. It is
+ * higher than the limit for reads, because a transaction is more expensive to repeat.
+ */
 const transactionBulkBytesMax = 2 * bulkBytesMax;
 
 export interface InboundForwardsOptions {
@@ -53,7 +56,10 @@ export interface InboundForwardsOptions {
 }
 
 export class InboundForwards {
-  /** For each peer, the highest request ID per boot seen on the current connection. */
+  /**
+   * For each peer, the highest request ID received on the current connection, used to detect duplicates.
+   * There is one ID per start of the peer's process.
+   */
   private readonly highestIds = new Map<WorkerId, number[]>();
   /** The trace context of each peer's next write. */
   private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
@@ -121,7 +127,10 @@ export class InboundForwards {
     });
   }
 
-  /** Returns the outcome, or a failure if it has a large result and the queue to the peer is full. */
+  /**
+   * Returns the write outcome to send to a peer. If the outcome has a large result and the send queue to that
+   * peer is full, returns a failure instead.
+   */
   private limitResult(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
     if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
     const isSmall = (outcome.result?.length ?? 0) < largeValueThresholdBytes;

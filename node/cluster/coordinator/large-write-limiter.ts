@@ -11,8 +11,8 @@ import type { WriteCallback } from '../../../core/replication/state/effect.js';
 import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /**
- * Target commit latency of large values, as a fraction of the request deadline. Slower commits shrink the
- * window.
+ * Target commit latency of large writes, as a fraction of the request deadline. When commits are slower,
+ * fewer large writes are admitted concurrently.
  */
 const targetShare = 1 / 20;
 /** Minimum and maximum fraction of the request deadline that is reserved for the commit of a queued write. */
@@ -22,8 +22,8 @@ const commitSlack = 1.5;
 /** How long the latest commit latency is used as an estimate, in milliseconds. */
 const estimateTtlMs = 10_000;
 /**
- * Fraction of the request deadline after which a write counts as stuck and leaves the window. A partition
- * without a quorum must not block the writes of other partitions.
+ * Fraction of the request deadline after which an uncommitted large write no longer counts against the
+ * concurrency limit. Otherwise a partition without a quorum would block the writes of other partitions.
  */
 const stuckShare = 1 / 4;
 /** Fraction of the in-flight byte limit that large values may use. The rest is reserved for small ones. */
@@ -52,7 +52,10 @@ export class LargeWriteLimiter {
   private readonly window: WriteWindow;
   private waiting: LargeWrite[] = [];
   private isAdmitting = false;
-  /** The writes that count against the window. */
+  /**
+   * The large writes in progress that count against the concurrency limit. Writes that appear stuck are
+   * removed.
+   */
   private readonly inFlight = new Set<InFlightWrite>();
   /** Number of submitted writes without a response, including stuck ones. */
   private outstanding = 0;
@@ -63,8 +66,8 @@ export class LargeWriteLimiter {
   }
 
   /**
-   * Like `write` of {@link LocalReplicas}, but subject to admission control. `timeLeftMs` is the time until
-   * the request deadline.
+   * Submits a large write to the local replica, or queues it if too many are in progress. `timeLeftMs` is the
+   * time until the request's deadline.
    */
   write(
     partition: number,
@@ -83,7 +86,10 @@ export class LargeWriteLimiter {
     this.admitQueued();
   }
 
-  /** Returns whether the remaining time is less than the minimum that any worker reserves for a commit. */
+  /**
+   * Returns whether a large write has too little time left before its deadline for any worker to admit it
+   * from its queue.
+   */
   isTooLate(timeLeftMs: number): boolean {
     return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.min;
   }

@@ -11,12 +11,15 @@ import type { ReadRequest, Request } from './request.js';
 const resendAfterMs = 1_000;
 
 export class OutboundForwards {
-  /** Outstanding requests by offset from `firstId`. The IDs themselves are too large to be fast map keys. */
+  /**
+   * Forwarded requests that await a response, keyed by request ID minus `firstId`. The full IDs are too large
+   * to be fast map keys.
+   */
   private readonly pending = new Map<number, Request>();
   private readonly superseded = new SupersededReads();
   /**
-   * The first request ID. It is derived from the wall clock, so that a late response to an earlier boot
-   * matches no request of this one.
+   * ID of the first request that this process forwards. It is derived from the wall clock, so that a late
+   * response to a request from before a restart matches no current request.
    */
   private readonly firstId: number;
   private nextNumber = 0;
@@ -55,14 +58,17 @@ export class OutboundForwards {
     return request;
   }
 
-  /** Removes and returns the read for a response to one of its earlier attempts, or null if there is none. */
+  /**
+   * Matches a response to an earlier attempt of a read that has since been resent. Returns that read and
+   * stops tracking the attempt, or returns null if none matches.
+   */
   takeSuperseded(from: WorkerId, id: number): ReadRequest | null {
     return this.superseded.take(id - this.firstId, from);
   }
 
   /**
-   * Removes and yields the requests forwarded to a disconnected peer. Like the other generators here, it
-   * checks each request just before yielding it, because handling one request can change others.
+   * Yields the requests that were forwarded to `peer`, and stops tracking them. Called when that peer
+   * disconnects. Each request is checked just before it is yielded, because handling one can change others.
    */
   *takeAllOf(peer: WorkerId): Generator<Request> {
     for (const request of [...this.pending.values()]) {
@@ -87,7 +93,10 @@ export class OutboundForwards {
     }
   }
 
-  /** Prepares a read for a retry. A response to the current attempt is still accepted. */
+  /**
+   * Prepares a forwarded read to be sent again. A late response to the attempt already sent will still be
+   * accepted.
+   */
   supersede(request: ReadRequest): void {
     const { stage } = request;
     if (stage.type !== 'forwarded') return;

@@ -12,7 +12,9 @@ import type { Clock } from '../../ports.js';
  * decode the request.
  */
 export type RpcFailure = 'late' | 'gone' | 'overloaded' | 'unsupported';
-/** The reason for an error message, to follow the peer's name. */
+/**
+ * Error text for each kind of RPC failure. It is appended to the peer's name, as in "worker-1 is overloaded".
+ */
 export const rpcFailureMessages: Record<RpcFailure, string> = {
   late: 'did not respond in time',
   gone: 'cannot be reached',

@@ -23,12 +23,12 @@ type Stage =
   | { type: 'finished' };
 
 interface RequestState {
-  /** The partition of the key, or -1 until a ring is available. */
+  /** The partition of the key, or -1 until this worker has a ring configuration. */
   partition: number;
   deadline: number;
   stage: Stage;
   attempts: number;
-  /** The epoch used to route the last attempt, or 0 before the first. */
+  /** The partition's replication epoch when the request was last routed, or 0 before the first attempt. */
   epochTried: number;
   backoffMs: number;
   /** Why the last attempt failed. */
@@ -54,7 +54,7 @@ export interface ReadRequest extends RequestState {
   kind: 'read';
   operation: ReadOperation;
   done: ReadCallback;
-  /** The numbers of the earlier attempts that were retried before they got a response. */
+  /** Request numbers of this read's earlier attempts that were resent before a response arrived. */
   supersededAttempts: readonly number[];
 }
 
@@ -123,7 +123,9 @@ export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boole
   return peer === undefined || stage.blockedOnPeer === peer;
 }
 
-/** Returns whether any voter may serve the request. */
+/**
+ * Returns whether the request is a read that any voting replica may serve, as opposed to only the primary.
+ */
 export function allowsAnyVoter(request: Request): boolean {
   return (
     request.kind === 'read' &&
@@ -140,8 +142,8 @@ export function isRetryable(reason: NotAppliedReason): boolean {
 }
 
 /**
- * Adjusts an outcome for a write that had an earlier attempt with an unknown outcome. It keeps only outcomes
- * that are true whether or not that attempt was applied.
+ * Returns the outcome to report for a retried write whose earlier attempt may have been applied. A failure of
+ * the retry becomes `unknown`, because it does not prove that the write had no effect.
  */
 export function adjustForUnknownAttempt(outcome: WriteOutcome): WriteOutcome {
   if (outcome.type === 'applied' || outcome.type === 'unknown') return outcome;

@@ -10,7 +10,7 @@ import { isWaitingForCapacity, type Request } from './request.js';
 const minBackoffMs = 25;
 const maxBackoffMs = 200;
 
-/** Returns the next delay of an exponential backoff. The first follows a `previousMs` of 0. */
+/** Returns the next delay of an exponential backoff, in milliseconds. Pass 0 to get the first delay. */
 export function nextBackoffMs(previousMs: number): number {
   return Math.min(maxBackoffMs, Math.max(minBackoffMs, previousMs * 2));
 }
@@ -69,7 +69,10 @@ export class RetryQueue {
     return this.matching((request) => isWaitingForCapacity(request, peer));
   }
 
-  /** Yields the requests that were waiting for this ring, or whose partition has another epoch in it. */
+  /**
+   * Yields the waiting requests that a new ring configuration may unblock: those that were waiting for its
+   * version, and those whose partition has a new replication epoch.
+   */
   forRing(ring: RingRecord): Iterable<Request> {
     return this.matching(({ stage, partition, epochTried }) => {
       const wanted = stage.type === 'waiting' ? stage.ringVersion : 0;
@@ -77,7 +80,10 @@ export class RetryQueue {
     });
   }
 
-  /** Checks each request just before yielding it, because handling one request can change others. */
+  /**
+   * Yields the waiting requests that pass `test`. Each is tested just before it is yielded, because handling
+   * one request can change others.
+   */
   private *matching(test: (request: Request) => boolean): Generator<Request> {
     for (const request of [...this.requests]) if (this.requests.has(request) && test(request)) yield request;
   }

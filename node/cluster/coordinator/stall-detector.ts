@@ -9,8 +9,8 @@ import type { Limits } from '../../../core/limits.js';
 /** Time within which all requests buffered during a pause are assumed to have been read, in milliseconds. */
 const catchUpMs = 1_000;
 /**
- * Pause threshold, as a fraction of the minimum retention of idempotency records. A client sends its last
- * retry when most of that time has passed, so even a short pause can exceed it.
+ * Minimum duration of a process pause that counts as a stall, as a fraction of the time for which idempotency
+ * keys are retained. The fraction is small because clients keep retrying for most of that time.
  */
 const thresholdShare = 1 / 6;
 
@@ -32,8 +32,8 @@ export class StallDetector {
   }
 
   /**
-   * Returns whether a long pause has just ended. This also works before the first tick after the pause, when
-   * requests may already be read.
+   * Returns whether this process has just resumed from a long pause. It works even before the first `tick`
+   * after the pause, because requests can be handled before that timer fires.
    */
   hasJustResumed(now: number): boolean {
     return now - this.tickedAt > this.thresholdMs || now - this.resumedAt < catchUpMs;

@@ -31,7 +31,8 @@ import type { RangeCallback } from '../../../core/replication/primary/range-read
 
 type Batch = Transaction;
 /**
- * Callback for one batch. `done`: retry immediately. `later`: wait for in-flight writes and retry next tick.
+ * Receives the result of deleting one batch of dependent keys. After `done`, the blocked request can be
+ * retried immediately. After `later`, it must wait a tick for in-flight writes to commit.
  */
 type BatchCallback = (progress: Progress) => void;
 type Progress = 'done' | 'later' | Extract<WriteOutcome, { type: 'notApplied' | 'unknown' }>;
@@ -43,11 +44,14 @@ interface Cascade {
   operation: WriteOperation;
   done: WriteCallback;
   deadline: number;
-  /** Whether a batch may have been applied on behalf of the request. */
+  /** Whether some dependent keys may already have been deleted for this request. */
   mayHaveDeleted: boolean;
 }
 
-/** Time limit for a cascade. After it, the request fails and the caller may retry. */
+/**
+ * Time limit for deleting a key's dependent keys, in milliseconds. After it, the request fails and the client
+ * may retry.
+ */
 const timeoutMs = 5_000;
 const noBytes = new Uint8Array(0);
 export const defaultFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
@@ -106,7 +110,10 @@ export class CascadeDeleter {
     });
   }
 
-  /** Handles an outcome of the request: deletes the next batch if dependents block it, or else reports it. */
+  /**
+   * Handles the outcome of a delete request. If it was rejected because the key still has dependent keys,
+   * deletes the next batch of them and retries. Otherwise reports the outcome.
+   */
   private advance(cascade: Cascade, outcome: WriteOutcome): void {
     const { partition, epoch, operation } = cascade;
     const owners = blockingOwners(outcome);
@@ -146,10 +153,11 @@ export class CascadeDeleter {
   }
 
   /**
-   * Submits a batch under the conditions of a request, and the request directly after it. No other write can
-   * then make the request fail once its last batch is applied.
+   * Submits the deletion of one batch of dependent keys, immediately followed by the client's request. The
+   * batch is guarded by the request's own conditions, and no other write can come between the two. Dependent
+   * keys are thus not deleted for a request whose conditions fail.
    *
-   * @param onBatch - Called if the request has to be repeated. Otherwise the cascade is finished.
+   * @param onBatch - Called if the request must be retried. Otherwise its outcome is reported to the client.
    */
   private submitWithRequest(cascade: Cascade, batch: Batch, onBatch: BatchCallback): void {
     const { partition, epoch, operation } = cascade;
@@ -227,7 +235,10 @@ export function toWriteOperation(
   };
 }
 
-/** Reports the outcome of a request. Once it may have deleted dependent keys, any failure is `unknown`. */
+/**
+ * Reports the outcome of a cascading delete to the caller. If some dependent keys may already have been
+ * deleted, a failure is reported as `unknown` instead of as not applied.
+ */
 function finish({ done, mayHaveDeleted }: Cascade, outcome: WriteOutcome): void {
   if (!mayHaveDeleted || outcome.type === 'applied' || outcome.type === 'unknown') return done(outcome);
   const cause = outcome.type === 'notApplied' ? outcome.detail : 'a concurrent write made the request fail';
@@ -261,7 +272,10 @@ function addDependentDeletes(
   operations.push({ ...defaultFields, type: 'delete', key: dependentsMarkerKey(key) });
 }
 
-/** Reads until it has `read.limit` rows or the range is exhausted. Returns at most twice the limit. */
+/**
+ * Lists the first keys of a range in a local partition, reading repeatedly until it has at least `read.limit`
+ * rows or reaches the end. It may return up to twice the limit.
+ */
 export function scanFirstRows(
   local: LocalReplicas,
   partition: number,

@@ -8,18 +8,28 @@
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Clock } from '../../ports.js';
 
-/** Bounds the elapsed time that a partition loses when all of its replicas restart. */
+/**
+ * Interval at which a partition's clock is written to its log, in milliseconds. It limits how much TTLs are
+ * extended when all replicas of the partition restart.
+ */
 const intervalMs = 5_000;
-/** Limits the checkpoints caused by a burst of ring changes. */
+/**
+ * Minimum time between two writes of a partition's clock, in milliseconds. It limits the writes that a burst
+ * of ring configuration changes triggers.
+ */
 const minIntervalMs = 500;
 
 export class ClockCheckpoints {
-  /** Locally led partitions that have pending expiry times. */
+  /** Partitions that this worker leads and that contain TTLs or job claims. */
   private readonly partitions = new Set<number>();
   private lastAt = -Infinity;
   private nextAt: number;
 
-  /** @param write - Appends a checkpoint entry to the log of a partition. Failures need no retry. */
+  /**
+   * Creates a scheduler that periodically persists each partition's clock.
+   *
+   * @param write - Appends an entry with the current time to a partition's log. Failures need no retry.
+   */
   constructor(
     private readonly clock: Clock,
     private readonly write: (partition: number) => void,
@@ -33,7 +43,10 @@ export class ClockCheckpoints {
     else this.partitions.delete(partition);
   }
 
-  /** Brings the next checkpoint forward, so that a restarted or new replica has the time before it leads. */
+  /**
+   * Schedules the next write of the partition clocks as soon as possible, so that a new or restarted replica
+   * learns the current time before it can become primary.
+   */
   expedite(): void {
     this.nextAt = Math.min(this.nextAt, this.lastAt + minIntervalMs);
   }

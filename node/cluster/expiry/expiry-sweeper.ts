@@ -23,13 +23,19 @@ const batchDelayMs = 100;
 const noBytes = new Uint8Array(0);
 
 export class ExpirySweeper {
-  /** Time of the next scan, by partition. Absent for partitions without pending expiry times. */
+  /**
+   * For each partition, when to next scan it for expired keys. Partitions without expiring keys have no
+   * entry.
+   */
   private readonly scanAt = new Map<number, number>();
   /** Current epoch of each partition that this worker leads. */
   private readonly ledEpochs = new Map<number, number>();
   /** Partitions that have been checked for dependent keys in the current epoch. */
   private readonly checkedForDependents = new Set<number>();
-  /** Wraps the local replicas to observe new expiry times and to cascade deletes to dependent keys. */
+  /**
+   * A wrapper around the local replicas that other components must write through. It schedules scans for new
+   * TTLs and cascades deletes to dependent keys.
+   */
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
   private readonly cascades: CascadeDeleter;
@@ -135,7 +141,8 @@ export class ExpirySweeper {
   }
 
   /**
-   * Submits the deletes and claim releases. The primary rechecks each, because the TTL may have been renewed.
+   * Deletes the given expired keys and releases the expired job claims. The primary checks each expiry time
+   * again when it executes the write, because the TTL may have been renewed.
    */
   private deleteExpired(
     partition: number,
@@ -163,7 +170,10 @@ export class ExpirySweeper {
   }
 }
 
-/** Returns a lower bound for the time until a deadline that an operation sets, or null if it sets none. */
+/**
+ * Returns the minimum time, in milliseconds, until a TTL, job claim or job delay set by this operation
+ * expires. Returns null if it sets none.
+ */
 function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
   if (type === 'expire' || type === 'limit' || type === 'claim') return by;
   if (type === 'append') return by > 0 ? by : null;

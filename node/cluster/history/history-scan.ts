@@ -15,7 +15,9 @@ import type { LocalReplicas } from '../../ports.js';
 
 export type HistoryCallback = (respond: HistoryResponse) => void;
 
-/** Number of entries after which a scan stops. The next request continues from `nextSeq`. */
+/**
+ * Number of log entries that one history request scans before it returns a position from which to continue.
+ */
 const entriesMax = 16_384;
 const minChunkEntries = 64;
 const maxChunkEntries = 1_024;
@@ -123,7 +125,10 @@ class BackwardScan {
   }
 }
 
-/** Returns the change of a key in an entry, or the last one if the entry has several. */
+/**
+ * Returns the version of `key` that a log entry wrote, as an array of at most one element. If the entry
+ * changed the key several times, only the last change counts.
+ */
 function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
   const text = toKeyString(key);
   if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(entryKey(entry)) !== text)) return [];

@@ -42,7 +42,9 @@ interface PendingRead {
   done: (result: HistoryResult) => void;
 }
 
-/** One attempt, which queries `workers` in order until one has the result. */
+/**
+ * State of one attempt to read a key's history. The `workers` are queried in order until one has the result.
+ */
 interface Round {
   partition: number;
   epoch: number;

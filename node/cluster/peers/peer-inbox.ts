@@ -36,8 +36,8 @@ export class SharedInbox implements WorkerInbox {
     private readonly worker: WorkerInbox,
     private readonly forwards: ForwardInbox,
     /**
-     * Schedules the next tick promptly, because a controller has sent a request or must be notified of a
-     * change.
+     * Callback that makes the worker's periodic tick run soon. Called when a controller has sent a request or
+     * must be notified of a change.
      */
     private readonly wake: () => void,
   ) {}

@@ -25,8 +25,9 @@ interface PeerStream {
 }
 
 /**
- * The load on a peer connection: the bytes queued for sending, the urgent part of them, the bytes of large
- * read responses in the low-priority queue, and the time since the last message from the peer.
+ * Send queue sizes and idle time of a connection to another worker. `queuedBytes` is the total, `urgentBytes`
+ * its high-priority part, and `bulkBytes` the size of the low-priority large read responses. `idleForMs` is
+ * the time since the peer's last message.
  */
 export interface PeerLoad {
   queuedBytes: number;
@@ -36,7 +37,10 @@ export interface PeerLoad {
 }
 
 export interface TcpPeersOptions extends DialerOptions {
-  /** Returns the latest boot that this worker has recorded for a peer. */
+  /**
+   * Returns what this worker has recorded about the most recent process start of a peer, to be sent in the
+   * handshake.
+   */
   seen: (peer: WorkerId) => Hello['seen'];
 }
 
@@ -100,7 +104,7 @@ export class TcpPeers implements Peers {
     return this.streams.get(peer)?.pid ?? null;
   }
 
-  /** Returns the run ID of a peer, or '' if it is not connected. */
+  /** Returns the ID of the peer's current process start, or '' if the peer is not connected. */
   runIdOf(peer: WorkerId): string {
     return this.streams.get(peer)?.boot.runId ?? '';
   }

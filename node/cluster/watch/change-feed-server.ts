@@ -13,7 +13,10 @@ import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { coalesce } from '../event-loop-budget.js';
 
-/** Maximum time for which partitions that are waiting for a quorum delay the results of other partitions. */
+/**
+ * Maximum time to hold back a long-poll response that already has changes, while other partitions of the same
+ * request wait for a quorum, in milliseconds.
+ */
 const quorumWaitMs = 1_000;
 
 export type PartitionChangesCallback = (parts: PartitionChanges[]) => void;
@@ -24,9 +27,12 @@ interface PendingPoll {
   deadline: number;
   /** Partitions that may have new commits since they were last read. */
   changed: Set<number>;
-  /** The results so far. */
+  /** The changes collected so far for the response, one element per partition. */
   parts: PartitionChanges[];
-  /** The number of reads in progress, and how many of them need a lease or a quorum. */
+  /**
+   * Number of log reads in progress for this long poll. `confirmations` counts those among them that must
+   * first confirm leadership through a read lease or a quorum.
+   */
   reads: number;
   confirmations: number;
   readAt: number;
@@ -37,7 +43,10 @@ export class ChangeFeedServer {
   private readonly waiting = new Set<PendingPoll>();
   /** One callback per partition, which the replica invokes on the next commit. */
   private readonly commitListeners = new Map<number, () => void>();
-  /** Defers reading, so that all commits of one event loop iteration go into one response. */
+  /**
+   * Schedules a read of new changes at the end of the event loop iteration, so that all commits of that
+   * iteration go into one response.
+   */
   private readonly scheduleRead: () => void;
 
   constructor(
@@ -133,8 +142,9 @@ export class ChangeFeedServer {
 }
 
 /**
- * Converts a read outcome to a response part, or to null if there is nothing to report. `isFirst` means that
- * the request asked for the current position, which is reported even without entries.
+ * Converts the result of reading a partition's log to its element in the long-poll response, or to null if
+ * there is nothing to report. If `isFirst` is true, the caller asked for the current log position, which is
+ * reported even without entries.
  */
 function toPartitionChanges(
   partition: number,

@@ -40,18 +40,24 @@ export interface ChangeFeedOptions {
 }
 
 export interface FeedListener {
-  /** Receives the next entries of a partition, in order. The feed is complete up to `through`. */
+  /**
+   * Receives the next committed log entries of a partition, in order. All entries up to the log position
+   * `through` have now been delivered.
+   */
   changes(partition: number, entries: readonly Entry[], through: Version): void;
-  /** Called when the entries after the feed's position are no longer available. */
+  /**
+   * Called when the change feed cannot continue for a partition, because the next entries are no longer in
+   * its log.
+   */
   gone(partition: number): void;
   /** Called before a request is sent to a primary. */
   sending?(): void;
 }
 
 interface PartitionFeed {
-  /** Last delivered position, or null to start at the primary's current position. */
+  /** Log position of the last delivered entry, or null to start at the primary's current position. */
   position: Version | null;
-  /** Number of the request in flight, or 0 if there is none. */
+  /** Sequence number of the long-poll request in flight for this partition, or 0 if there is none. */
   requestNumber: number;
   primary: WorkerId;
   retryAt: number;
@@ -74,7 +80,10 @@ export class ChangeFeed {
     private readonly listener: FeedListener,
   ) {}
 
-  /** Returns a partition's position: undefined if it is not in the feed, null if not yet known. */
+  /**
+   * Returns the log position up to which a partition's changes have been delivered. Returns undefined if the
+   * partition has not been added, and null if its starting position is not known yet.
+   */
   positionOf(partition: number): Version | null | undefined {
     const feed = this.feeds.get(partition);
     return feed === undefined ? undefined : feed.position;
@@ -170,7 +179,10 @@ export class ChangeFeed {
     );
   }
 
-  /** Handles a response. `parts` is null if the request failed. */
+  /**
+   * Handles a primary's response to a long poll. `parts` has the changes per partition, or is null if the
+   * request failed.
+   */
   private onResponse(number: number, requested: Group, parts: readonly PartitionChanges[] | null): void {
     const now = this.options.clock.now();
     const requestedFrom = new Map<number, Version | null>();
@@ -191,7 +203,10 @@ export class ChangeFeed {
     this.schedulePoll();
   }
 
-  /** Applies one partition's result. `after` is the requested start position, or null for the latest. */
+  /**
+   * Delivers the new log entries that a primary returned for one partition. `after` is the log position that
+   * the request started from, or null if it asked for the current position.
+   */
   private applyChanges(
     { partition, state, entries, through }: PartitionChanges,
     after: Version | null,

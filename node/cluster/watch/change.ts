@@ -37,7 +37,10 @@ export class Change {
     return this.content.value;
   }
 
-  /** Returns the change serialized by `write`, cached by the format name `format`. */
+  /**
+   * Returns this change event serialized by `write`. The result is cached under the name `format`, so that it
+   * is serialized only once for all watchers.
+   */
   serialize(format: string, write: (change: Change) => string): Buffer {
     let bytes = this.serialized.get(format);
     if (bytes === undefined) {

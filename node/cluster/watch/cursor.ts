@@ -12,7 +12,7 @@ import { emptyLogPosition } from '../../../core/protocol/messages/change-feed-me
 import { hashBytes } from '../../../core/ring/hash.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 
-/** Log position by partition. */
+/** The log position that a watch has reached in each of its partitions. */
 export type Positions = ReadonlyMap<number, Version>;
 
 const formatPrefix = '1.';
@@ -22,7 +22,10 @@ const formatPrefix = '1.';
 const base = 128;
 const partitionsMax = 65_536;
 
-/** The last encoded cursor. Identical watches share a positions object, so it is encoded once for all. */
+/**
+ * Cache of the most recently encoded cursor. Identical watches share one positions object, so their cursor is
+ * encoded only once.
+ */
 let cached = { clusterId: '', partitionCount: 0, positions: new Map() as Positions, text: '' };
 
 export function formatCursor(clusterId: string, partitionCount: number, positions: Positions): string {

@@ -1,44 +1,63 @@
 /**
- * Verifies that the shared change feeds are up to date.
+ * Verifies that the change feeds which supply this worker's watches are up to date.
  *
- * A feed that receives no changes proves nothing, because its primary may have been deposed without knowing
- * it. "Nothing changed" is a read and needs a lease or a quorum. This module therefore probes the primaries
- * for their commit positions, which they return only after confirming their leadership. A partition is
- * confirmed once its changes have been delivered up to that position.
+ * Receiving no changes does not prove that there were none, because the polled primary may have been deposed
+ * without knowing it. This module therefore probes the primaries for their commit positions, which they
+ * return only after confirming their leadership. A partition is "confirmed" once its changes have been
+ * delivered up to that position.
  *
  * All watchers of a worker share the probes, so the cost does not depend on their number.
  */
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
 
-/** Interval between background probes. */
+/**
+ * Interval at which primaries are asked for their commit positions, to verify that watches are up to date.
+ */
 const probeIntervalMs = 2_000;
-/** A partition without a confirmation or a change for this long is stale. */
+/**
+ * Time without a change or a successful probe of the primary after which a partition's watches are considered
+ * stale and are closed, in milliseconds.
+ */
 const staleAfterMs = 10_000;
 
 interface PartitionState {
-  /** The position up to which all changes have been delivered; null until the feed has started. */
+  /**
+   * Log position up to which all changes have been delivered to watchers. Null until the change feed has
+   * started.
+   */
   deliveredSeq: number | null;
-  /** The latest round that is confirmed. */
+  /**
+   * Latest value of the logical clock `FeedFreshness.round` for which the partition is known to be up to
+   * date.
+   */
   confirmedRound: number;
-  /** The latest round for which a confirmation was requested. */
+  /** Latest value of the logical clock `FeedFreshness.round` for which an up-to-date check was requested. */
   wantedRound: number;
-  /** The probe in progress. `seq` is null until the primary has responded. */
+  /**
+   * The pending request for the primary's commit position, or null if there is none. `seq` is that position,
+   * or null until the primary has responded.
+   */
   probe: { round: number; seq: number | null } | null;
   progressAt: number;
 }
 
 export class FeedFreshness {
   /**
-   * A logical clock that advances whenever requests are sent to primaries. A confirmation of round `r` covers
-   * every write that was acknowledged before the clock advanced beyond `r`.
+   * A logical clock that advances whenever requests are sent to primaries. Once a partition is confirmed for
+   * round `r`, its watchers have received every write that was acknowledged before the clock advanced beyond
+   * `r`.
    */
   round = 1;
   private readonly states = new Map<number, PartitionState>();
   private readonly probes: ChangeFeed;
   private nextProbeAt = 0;
 
-  /** @param onConfirmed - Called after a partition has been confirmed. */
+  /**
+   * Creates a tracker that checks whether change feeds are up to date.
+   *
+   * @param onConfirmed - Called whenever a partition's change feed has been verified to be up to date.
+   */
   constructor(
     private readonly options: ChangeFeedOptions,
     private readonly onConfirmed: () => void,
@@ -54,7 +73,10 @@ export class FeedFreshness {
     this.round += 1;
   }
 
-  /** Starts tracking a new feed. Its request for the initial position serves as the first probe. */
+  /**
+   * Starts tracking a partition whose change feed has just been created. No separate probe is sent, because
+   * the feed's first request already fetches the primary's commit position.
+   */
   add(partition: number): void {
     const { round } = this;
     this.probes.remove(partition);
@@ -72,7 +94,10 @@ export class FeedFreshness {
     this.probes.remove(partition);
   }
 
-  /** Requests a confirmation of the current round without waiting for the next background probe. */
+  /**
+   * Starts checking that the change feeds of these partitions are up to date, without waiting for the next
+   * periodic check.
+   */
   request(partitions: Iterable<number>): void {
     for (const partition of partitions) {
       const state = this.states.get(partition);
@@ -95,7 +120,10 @@ export class FeedFreshness {
     this.advance(partition, state);
   }
 
-  /** Returns the partitions whose watchers must reconnect to another worker. */
+  /**
+   * Returns the partitions whose change feed has not been verified as up to date for too long. Their watchers
+   * must reconnect to another worker.
+   */
   stalePartitions(): number[] {
     const since = this.options.clock.now() - staleAfterMs;
     const stale: number[] = [];
@@ -124,7 +152,10 @@ export class FeedFreshness {
     this.advance(partition, state);
   }
 
-  /** Completes the current probe if the feed has reached its position, and starts the next one if needed. */
+  /**
+   * Marks a partition as up to date once its changes have been delivered up to the commit position that the
+   * primary reported. Then asks the primary again if a newer check was requested.
+   */
   private advance(partition: number, state: PartitionState): void {
     const { probe, deliveredSeq } = state;
     if (probe !== null) {

@@ -1,6 +1,6 @@
 /**
- * One client's watch. In each partition it either follows the shared feed, or is behind and catches up from
- * its own position through a private feed.
+ * One client's watch. For each partition, it normally receives changes from the change feed that all watches
+ * on this worker share. If it is behind that feed, it catches up through a change feed of its own.
  *
  *   behind --reaches the shared position--> following --client applies backpressure--> behind
  */
@@ -12,21 +12,33 @@ import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
 import type { Positions } from './cursor.js';
 import type { Watch, WatchRequest, WatchSink } from '../../ports.js';
 
-/** The operations that subscriptions require from the shared feed. */
+/** The change feed that all watches on a worker share, as seen by one watch subscription. */
 export interface SharedFeed {
-  /** Returns the position of the shared feed, whose latest changes may still be queued; null if unknown. */
+  /**
+   * Returns the log position that the shared change feed has reached in a partition, or null if it is not
+   * known yet. The latest changes may still be queued for delivery.
+   */
   positionOf(partition: number): Version | null;
   /**
-   * Returns the known positions of `partitions`. Calls with the same array share one result until a position
-   * advances.
+   * Returns the log positions that the shared change feed has reached in `partitions`. The result is cached:
+   * calls with the same array return the same object until a position advances.
    */
   positionsOf(partitions: readonly number[]): Positions;
   leave(subscription: Subscription): void;
-  /** The current confirmation round; see `FeedFreshness`. */
+  /**
+   * Current value of the logical clock that is used to check whether the change feed is up to date. See
+   * `FeedFreshness`.
+   */
   readonly round: number;
-  /** Returns true if the feed has delivered every write that was acknowledged before `round` ended. */
+  /**
+   * Returns whether, for these partitions, the change feed has delivered every write that was acknowledged
+   * before the logical clock advanced beyond `round`.
+   */
   isConfirmed(partitions: readonly number[], round: number): boolean;
-  /** Confirms the subscription's partitions as soon as possible, then calls its `notifyIfLive`. */
+  /**
+   * Verifies with the primaries that the change feed is up to date for the subscription's partitions, then
+   * calls the subscription's `notifyIfLive`.
+   */
   requestConfirmation(subscription: Subscription): void;
   /**
    * Returns the partition in which changes are still queued for a subscription, and the position that
@@ -38,11 +50,15 @@ export interface SharedFeed {
 }
 
 export class Subscription implements Watch {
-  /** Own positions in partitions where it is behind. Null means starting wherever the shared feed starts. */
+  /**
+   * This watch's log position in each partition where it lags behind the shared change feed. Null means that
+   * it will start wherever the shared feed starts.
+   */
   private readonly behind = new Map<number, Version | null>();
   private readonly catchUpFeed: ChangeFeed;
   /**
-   * Positions ahead of the shared feed, as in a cursor from another worker. Changes up to them are skipped.
+   * This watch's log position in each partition where it is ahead of the shared change feed, which happens
+   * when it resumes with a cursor from another worker. Changes up to these positions are skipped.
    */
   private readonly ahead = new Map<number, Version>();
   private isPaused = false;
@@ -161,7 +177,10 @@ export class Subscription implements Watch {
     this.sink.ended();
   }
 
-  /** Detaches from the shared feed. After {@link resume}, the subscription reads on from its positions. */
+  /**
+   * Stops delivery because the client cannot keep up, and saves the current log positions. {@link resume}
+   * continues from them.
+   */
   private pause(): void {
     this.isPaused = true;
     this.isLive = false;
@@ -206,7 +225,10 @@ export class Subscription implements Watch {
     else this.pause();
   }
 
-  /** Reports `live` to the sink once the subscription has caught up with a confirmed feed. */
+  /**
+   * Notifies the client that the watch is live, once it has caught up with the shared change feed and that
+   * feed has been verified to be up to date.
+   */
   notifyIfLive(): void {
     if (this.isLive || this.behind.size > 0 || this.isFinished) return;
     if (this.request.confirmsLazily !== true && !this.isConfirmed()) return;

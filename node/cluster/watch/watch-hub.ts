@@ -17,11 +17,12 @@ import { coalesce } from '../event-loop-budget.js';
 
 /** Number of value bytes that cost as much to send as the fixed overhead of one delivery. */
 const bytesPerCostUnit = 16 * 1024;
-/** Approximate memory overhead of a queued part. */
+/** Approximate memory overhead of each batch of changes that is queued for delivery, in bytes. */
 const partOverheadBytes = 1024;
 /**
- * How long a feed is kept after its last watcher leaves, because polling clients return soon. Otherwise each
- * poll would leave requests pending on other workers, which limit their number.
+ * How long a partition's change feed keeps running after its last watcher leaves, in milliseconds.
+ * Long-polling clients return soon, and restarting the feed each time would pile up pending requests on other
+ * workers.
  */
 const unwatchedMs = 5_000;
 
@@ -32,26 +33,34 @@ interface Part {
   bytes: number;
 }
 
-/** The fan-out of one {@link Part}, which can span several event loop iterations. */
+/**
+ * State of delivering one batch of a partition's changes to its watchers, which can span several event loop
+ * iterations.
+ */
 interface Delivery {
   partition: number;
-  /** Position of the shared feed before this part. */
+  /** Log position of the shared change feed before this batch of changes. */
   from: Version;
   through: Version;
-  /** The subscriptions that have yet to receive the part, each with its matching changes. */
+  /** The subscriptions that have not yet received this batch, each with the changes that match its watch. */
   pending: Map<Subscription, Change[]>;
 }
 
 export class WatchHub implements SharedFeed {
   private readonly feed: ChangeFeed;
   private readonly freshness: FeedFreshness;
-  /** Subscriptions that become live when their partitions have been confirmed. */
+  /**
+   * Subscriptions that are waiting for verification that the change feed is up to date for their partitions.
+   */
   private readonly unconfirmed = new Set<Subscription>();
   private readonly index = new WatchIndex<Subscription>();
   private readonly subscriptions = new Set<Subscription>();
-  /** Watcher count by partition. `positions` holds the shared feed's position in each. */
+  /** Number of watchers of each partition. */
   private readonly watchers = new Map<number, number>();
-  /** Time at which the last watcher left, for partitions whose feed is still running. */
+  /**
+   * For each partition that has no watchers but whose change feed is still running, the time at which the
+   * last watcher left.
+   */
   private readonly unwatched = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
   /** Cached result of the last {@link positionsOf} call. Null after any position changes. */
@@ -166,7 +175,7 @@ export class WatchHub implements SharedFeed {
     }
   }
 
-  /** Discards a partition's position and queued changes, which do not apply to a restarted feed. */
+  /** Discards a partition's log position and queued changes when its change feed is stopped or restarted. */
   private resetPartition(partition: number): void {
     this.positions.delete(partition);
     this.cachedPositions = null;
@@ -200,7 +209,10 @@ export class WatchHub implements SharedFeed {
       if (stale.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
   }
 
-  /** Handles a feed that cannot resume from its position. All of its subscriptions have missed changes. */
+  /**
+   * Handles a change feed whose next entries are no longer in the partition's log. Restarts the feed, and
+   * tells all watchers of that partition that they have missed changes.
+   */
   private onFeedGap(partition: number): void {
     // Restart the feed first, because a client may resubscribe immediately and expects it to be running.
     this.resetPartition(partition);
@@ -217,7 +229,10 @@ export class WatchHub implements SharedFeed {
     this.deliverQueued();
   }
 
-  /** Delivers queued parts in order, and yields to the event loop when the budget is used up. */
+  /**
+   * Delivers queued changes to watchers in order. After a fixed amount of work, continues in the next event
+   * loop iteration.
+   */
   private deliverQueued(): void {
     let left = thresholds.watchFanOut;
     while (left > 0) {

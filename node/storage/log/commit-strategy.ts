@@ -13,30 +13,43 @@
  * the disk is rated by its fastest commits, which are slow only if the disk is.
  */
 
-/** Number of commits in each evaluation window. */
+/** Number of commits whose durations are sampled before the disk's speed is evaluated again. */
 const windowSize = 32;
-/** Rank of the sample taken as the disk's latency. A higher rank mistakes CPU starvation for a slow disk. */
+/**
+ * Index, in the sorted commit durations, of the sample used as the disk's latency. It is one of the fastest,
+ * because slower samples may reflect CPU starvation instead of the disk.
+ */
 const latencyRank = 2;
-/** Inline commits start below a disk latency of `fastDiskMs`, and stop at `slowDiskMs`. */
+/**
+ * Disk latency below which commits move to the main thread, in milliseconds. They move back to the writer
+ * thread at `slowDiskMs`.
+ */
 const fastDiskMs = 1;
 const slowDiskMs = 1.5;
 /**
- * Inline commits also require that the sample of this rank is below `maxTailLatencyMs`, so that few commits are slow.
+ * Index, in the sorted commit durations, of the sample used as the tail latency. Commits run on the main
+ * thread only while that sample is below `maxTailLatencyMs`.
  */
 const tailRank = 24;
 const maxTailLatencyMs = 10;
-/** Duration at which a commit counts as a stall, which suspends inline commits. */
+/**
+ * Commit duration, in milliseconds, that counts as a disk stall. After a stall, commits stay off the main
+ * thread for a while.
+ */
 const stallMs = 250;
 /**
- * Suspension as a multiple of the stall, up to `maxSuspensionMs`. Stalls thus cost the main thread about 1% at
- * most.
+ * How long commits stay off the main thread after a disk stall, as a multiple of the stall's duration. Stalls
+ * thus block the main thread at most about 1% of the time.
  */
 const suspensionFactor = 100;
 const maxSuspensionMs = 3_600_000;
 /** Thresholds for a large batch, which always goes to the writer thread. */
 const largeBatchCommands = 128;
 const largeBatchBytes = 256 * 1024;
-/** A large batch is sampled only if it takes at least this long, which its size cannot explain. */
+/**
+ * Minimum duration at which the commit of a large batch is counted as evidence of a slow disk, in
+ * milliseconds. Shorter durations can be explained by the batch's size.
+ */
 const largeBatchSampleMs = 2_000;
 
 /** Size of a transaction: its number of commands and the bytes of their entries. */

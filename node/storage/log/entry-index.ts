@@ -8,7 +8,7 @@ import { assert } from '../../../core/assert.js';
 
 const chunkEntries = 512;
 const maxOffset = 0xffff_fffe;
-/** Sentinel offset for a position without a record. */
+/** Sentinel value that marks a log position whose entry is missing from the log file. */
 const hole = 0xffff_ffff;
 
 interface Chunk {
@@ -33,7 +33,10 @@ export class EntryIndex {
     return this.last;
   }
 
-  /** Appends the next position, which is stored in `record`. */
+  /**
+   * Adds the next log position to the index. `record` is the number of the storage record that contains its
+   * entry.
+   */
   push(record: number): void {
     let chunk = this.lastChunk;
     if (chunk?.count === chunkEntries || (chunk !== undefined && record - chunk.base > maxOffset)) {
@@ -47,7 +50,10 @@ export class EntryIndex {
     this.store(chunk, record - chunk.base);
   }
 
-  /** Appends positions without a record, up to `seq`. This is needed only if the log has a gap. */
+  /**
+   * Marks all log positions after the last indexed one, up to `seq`, as missing. This is needed only if the
+   * log has a gap.
+   */
   skipTo(seq: number): void {
     while (this.last < seq) {
       const chunk = this.chunks.at(-1);
@@ -77,7 +83,8 @@ export class EntryIndex {
   }
 
   /**
-   * Returns the records of up to `maxCount` positions, starting at `fromSeq` and stopping at the first gap.
+   * Returns the storage record number of each log position from `fromSeq` on. It stops after `maxCount`
+   * positions or at the first missing entry.
    */
   lookup(fromSeq: number, maxCount: number): number[] {
     const found: number[] = [];

@@ -6,14 +6,20 @@ import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-
 
 export interface LogBatch {
   commands: LogCommand[];
-  /** Callbacks in submission order. Each receives the next `count` results. */
+  /**
+   * The callers whose commands are in this batch, in submission order. Each callback receives the results of
+   * its `count` commands.
+   */
   submitted: { count: number; done: (results: LogResult[]) => void }[];
   bytes: number;
   /** Reads to run after this batch commits and before the next one does. */
   reads: (() => void)[];
 }
 
-/** Soft limits of one transaction. The last submission may exceed them. */
+/**
+ * Number of commands at which a batch is closed and a new transaction begins. The last submission may exceed
+ * it.
+ */
 const maxBatchCommands = 4_096;
 const maxBatchBytes = 8 * 1024 * 1024;
 /** Size charged per command, in addition to its entries. */

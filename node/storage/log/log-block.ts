@@ -31,17 +31,21 @@ const payloadBytes = blockBytes - blockHeaderBytes;
 /** Maximum number of buffers pooled for later transactions. */
 const maxSpareBuffers = 64;
 /**
- * Maximum number of blocks in a record of several entries, all of which are retained while any of its entries is live.
+ * Maximum number of blocks that a group of large log entries may share. It is small because none of the
+ * blocks can be reused until all entries in the group have been compacted.
  */
 const maxRecordBlocks = 8;
-/** Maximum number of items in a multi-block record. They must fit into its first block. */
+/**
+ * Maximum number of log entries in a record that spans several blocks. Their descriptors must all fit into
+ * its first block.
+ */
 const maxRecordItems = 96;
-/** Item flag of an entry that was removed by log truncation. */
+/** Flag in a log entry's descriptor that marks the entry as removed by log truncation. */
 const truncatedFlag = 1;
 
 export interface BlockHeader {
   record: number;
-  /** Zero-based index of this block among the record's `pieces`. */
+  /** Zero-based index of this block within its record, which consists of `pieces` blocks. */
   piece: number;
   pieces: number;
   items: number;
@@ -103,10 +107,13 @@ function writeItem(block: Uint8Array, index: number, partition: number, entry: E
   setUint56(block, offset + 14, entry.seq);
 }
 
-/** Fills a block with entries. It can keep filling the same block after that has been written. */
+/**
+ * Packs small log entries into one fixed-size block. More entries can be added after the block has been
+ * written, in which case it is written again.
+ */
 export class BlockBuilder {
   private block: Uint8Array = new Uint8Array(blockBytes);
-  /** Full blocks of the current transaction. `spare` is the pool of reusable buffers. */
+  /** Blocks that were filled during the current transaction. Their buffers are reused once it has ended. */
   private readonly full: Uint8Array[] = [];
   private readonly spare: Uint8Array[] = [];
   private items = 0;
@@ -129,13 +136,16 @@ export class BlockBuilder {
     this.bytes += entry.bytes.length;
   }
 
-  /** Writes the head and returns the block, ready to be stored. */
+  /** Writes the block's header and returns the block, ready to be stored. */
   seal(record: number): Uint8Array {
     writeHeader(this.block, { record, piece: 0, pieces: 1, items: this.items, bytes: this.bytes });
     return this.block;
   }
 
-  /** Starts a new block. The previous buffer stays untouched for the writer until {@link recycle}. */
+  /**
+   * Starts a new, empty block. The previous block's buffer is not reused until {@link recycle} is called,
+   * because it may not have been written yet.
+   */
   clear(): void {
     this.full.push(this.block);
     this.block = this.spare.pop() ?? new Uint8Array(blockBytes);
@@ -212,7 +222,10 @@ export class MultiBlockRecordBuilder {
   }
 }
 
-/** Copies entries into the blocks. The first block holds all items, plus `first` bytes of entries. */
+/**
+ * Copies log entries into consecutive blocks. The first block receives the descriptors of all entries, so it
+ * has room for only `first` bytes of entry data.
+ */
 function copyEntries(entries: readonly PartitionEntry[], blocks: readonly Uint8Array[], first: number): void {
   let piece = 0;
   let used = 0;
@@ -234,9 +247,10 @@ function copyEntries(entries: readonly PartitionEntry[], blocks: readonly Uint8A
 }
 
 /**
- * Parses and verifies a block's head.
+ * Parses a log block's header and verifies its checksum.
  *
- * @throws DataLossError if the head or the items are corrupt, since the affected partitions are then unknown.
+ * @throws DataLossError if the header or the entry descriptors are corrupt, since the affected partitions are
+ *   then unknown.
  */
 export function readBlockHeader(block: unknown): BlockHeader {
   // A corrupt SQLite row header can turn the blob into a value of any type.
@@ -280,8 +294,8 @@ export function readBlockItems(block: Uint8Array, { items }: BlockHeader): Block
 }
 
 /**
- * Returns the bytes of an entry, requesting from `block` only the pieces that contain it. Returns null if one
- * of them is missing. The result may be a view into a block.
+ * Returns the bytes of one log entry, which may span several blocks, or null if a block is missing. `block`
+ * is called only for the blocks that contain the entry. The result may share memory with a block.
  */
 export function readEntryBytes(
   header: BlockHeader,

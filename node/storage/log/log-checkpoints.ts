@@ -21,7 +21,12 @@ export class LogCheckpoints {
   /** Number of incomplete checkpoints since the WAL was last reset. */
   private incompleteCount = 0;
 
-  /** @param startCheckpoint - Starts a background checkpoint, whose completion must be reported with {@link onBackgroundDone}. */
+  /**
+   * Creates a scheduler for checkpoints of the log file's SQLite write-ahead log.
+   *
+   * @param startCheckpoint - Starts a background checkpoint, whose completion must be reported with {@link
+   *   onBackgroundDone}.
+   */
   constructor(
     private readonly targetWalBytes: number,
     private readonly startCheckpoint: () => void,

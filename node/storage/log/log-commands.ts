@@ -41,8 +41,8 @@ type CommandOf<T extends LogCommand['type']> = Extract<LogCommand, { type: T }>;
 
 const done: LogResult = { status: 'done' };
 /**
- * Maximum number of acknowledgements recorded per partition, for past and present voters. The latest are
- * kept.
+ * Maximum number of replicas, past and present, whose acknowledged log positions are stored per partition.
+ * The most recent positions are kept.
  */
 const maxAcks = 32;
 
@@ -204,7 +204,7 @@ function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogR
   return done;
 }
 
-/** Removes a replica's entries and resets its state, except for its promise. */
+/** Removes a replica's log entries and resets its state, but keeps the highest epoch that it has promised. */
 function clear(replica: LogReplica, log: LogTransaction): void {
   log.reset(replica, 0);
   log.change(replica, {

@@ -69,7 +69,10 @@ const maxReadEntries = 1_024;
 
 export class LogFile {
   readonly database: Database.Database;
-  /** Highest corrupt position of each affected partition, as detected on opening. */
+  /**
+   * For each partition in which corruption was found when the file was opened, the highest corrupt log
+   * position.
+   */
   readonly corruptSeqs: ReadonlyMap<number, number>;
   /** Number of transactions that changed something, each of which cost one fsync. */
   commitCount = 0;
@@ -130,22 +133,27 @@ export class LogFile {
     return this.state.store;
   }
 
-  /** See `Log.position`. */
+  /**
+   * A counter that grows with each durable change to the log file, and thus reveals a stale copy. See
+   * `Log.position`.
+   */
   get position(): number {
     return this.state.position;
   }
 
-  /** Returns the replica's live state, which must not be modified. */
+  /**
+   * Returns the in-memory log state of a partition's replica. It is not a copy, so it must not be modified.
+   */
   replica(partition: number): Readonly<LogReplica> | undefined {
     return this.state.replica(partition);
   }
 
-  /** Number of slots that new blocks can overwrite. */
+  /** Number of fixed-size blocks in the log file that are free to be overwritten. */
   get freeSlots(): number {
     return this.state.freeSlots;
   }
 
-  /** Number of slots in use: those of records with at least one live entry. */
+  /** Number of fixed-size blocks in the log file that hold entries which are still needed. */
   get usedSlots(): number {
     return this.state.usedSlots;
   }
@@ -203,9 +211,11 @@ export class LogFile {
   }
 
   /**
-   * Durably increments the boot count, records this boot, and makes the worker the store's owner.
+   * Durably records that the worker process has started: increments the boot count, and stores the run ID and
+   * the worker that owns the file.
    *
-   * @throws StorageError, even for a full disk, because a boot that is not recorded must not respond.
+   * @throws StorageError, even for a full disk, because a worker must not serve requests until its start is
+   *   recorded.
    */
   recordBoot({ worker, runId } = { worker: '', runId: '' }): void {
     const bootCount = this.store.bootCount + 1;
@@ -241,7 +251,8 @@ export class LogFile {
   }
 
   /**
-   * Returns the records of up to `maxCount` entries starting at `fromSeq`, or none if it is not in the log.
+   * Returns where up to `maxCount` log entries starting at `fromSeq` are stored in the file. The result is
+   * empty if `fromSeq` is not in the log.
    */
   locate(partition: number, fromSeq: number, maxCount: number): RecordLocation[] {
     assert(!this.staged, 'the log must not be read while a transaction is staged');

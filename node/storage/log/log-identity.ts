@@ -1,4 +1,7 @@
-/** The log's `owner` and `runs` tables: the worker that owns the store, and its latest boots. */
+/**
+ * Reads and writes the log file's `owner` and `runs` tables, which record the worker that owns the file and
+ * its most recent process starts.
+ */
 import type Database from 'better-sqlite3';
 import type { BootRecord } from '../../../core/protocol/messages/log-command.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -6,18 +9,21 @@ import { fieldsChecksum } from '../../../platform/checksum.js';
 import { DataLossError, ForeignStoreError } from '../storage-error.js';
 
 export interface OwnerRow {
-  /** '' until a worker has claimed the store. */
+  /** ID of the worker that owns the local store, or '' if no worker has started on it yet. */
   worker: string;
   /** ID of the deployment whose controller last confirmed the store, or '' if none has. */
   deploymentId: string;
-  /** Number of transactions that changed a promise or a synced epoch. It is part of the store's position. */
+  /**
+   * Number of transactions that changed a replica's promised or synced epoch. It contributes to the counter
+   * that reveals a stale copy of the log file.
+   */
   changes: number;
 }
 
 export type OwnerColumns = [worker: string, home: string, changes: number, checksum: number];
 export type BootColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
 
-/** Number of latest boots that a store retains. */
+/** Number of most recent process starts that the log file keeps a record of. */
 export const maxRecordedBoots = 64;
 
 export function encodeOwnerRow({ worker, deploymentId, changes }: OwnerRow): OwnerColumns {
@@ -73,7 +79,11 @@ export class LogIdentity {
   }
 }
 
-/** @throws ForeignStoreError if another worker owns the store */
+/**
+ * Checks that a data directory is unclaimed or belongs to this worker.
+ *
+ * @throws ForeignStoreError if another worker owns it.
+ */
 export function assertOwnedByWorker(worker: string, owner: OwnerRow, directory: string): void {
   if (!isRuleEnabled('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStoreError(

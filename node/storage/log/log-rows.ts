@@ -7,7 +7,10 @@ import { oldestFormat } from '../../../core/ring/data-format.js';
 import type { PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
 import type { OwnerColumns, BootColumns } from './log-identity.js';
 
-/** A block to insert into a new slot, or to write over an existing one. */
+/**
+ * A fixed-size block of log entries, and the row number (`slot`) of the `log` table to insert it at or
+ * overwrite.
+ */
 export interface SlotRow {
   slot: number;
   isNew: boolean;

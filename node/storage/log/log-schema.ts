@@ -40,7 +40,10 @@ const entryColumns = `SELECT partition, seq, epoch, kind, created,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq`;
 
-/** Returns SQL for the offset of an item's field. Items are stored backwards from the end of the block. */
+/**
+ * Returns a SQL expression for the offset of a field in a log entry's descriptor. Descriptors are stored
+ * backwards from the end of the block.
+ */
 function itemField(offset: number): string {
   return `(${blockBytes + 1 + offset} - (item + 1) * ${itemBytes})`;
 }

@@ -1,5 +1,6 @@
 /**
- * Allocates the rows of the `log` table as slots of one block each. New blocks overwrite unused ones, so a
+ * Allocates space in the log file. Each row of the `log` table is a "slot" for one fixed-size block, and a
+ * "record" is a numbered group of entries in one or more blocks. New blocks overwrite unused ones, so a
  * commit changes only their pages, and no row is ever deleted.
  *
  * Entries are added to the open block across commits until it is full. From the first large entry of a
@@ -16,23 +17,23 @@ import type { SlotRow } from './log-rows.js';
 /** Exclusive upper bound of the number of entries in a record. */
 const itemsBound = 256;
 
-/** Sentinel for the slot of a missing piece. Real slots are numbered from 1. */
+/** Sentinel row number for a block that is missing from the log file. Real rows are numbered from 1. */
 export const missingSlot = 0;
 
 interface LogRecord {
-  /** The slot of each piece. */
+  /** Row numbers, in the `log` table, of the blocks that make up this record, in order. */
   slots: number[];
   /** Number of live entries. */
   live: number;
 }
 
-/** The location of a record, as needed by a reader. */
+/** Identifies a record (a group of log entries) and the rows of the `log` table that store its blocks. */
 export interface RecordLocation {
   record: number;
   slots: readonly number[];
 }
 
-/** Storage for slots. */
+/** Reads and writes the fixed-size blocks of the log file by row number (`slot`). */
 export interface SlotStore {
   /** Returns a slot's block, including changes made by the current transaction. */
   block(slot: number): Uint8Array | undefined;
@@ -66,7 +67,8 @@ export class LogSlots {
   /** Builder of the open block. */
   private readonly builder = new BlockBuilder();
   /**
-   * The multi-block record being built by the current transaction. While it is set, there is no open block.
+   * The multi-block record that the current transaction is filling with large entries, or null. While there
+   * is one, small entries are added to it too.
    */
   private multiBlock: { number: number; record: LogRecord } | null = null;
   private readonly multiBlockBuilder = new MultiBlockRecordBuilder();
@@ -75,7 +77,7 @@ export class LogSlots {
   private readonly takenSlots: number[] = [];
   private slotCountBefore = 0;
   private grownRecord: { record: LogRecord; live: number } | null = null;
-  /** The latest committed record and its entry count. `latestWritten` includes the current transaction. */
+  /** Number and entry count of the newest committed record (group of entries) in the log file. */
   private latest: LatestRecord = { record: 0, items: 0 };
   private latestWritten = this.latest;
 
@@ -105,8 +107,8 @@ export class LogSlots {
   }
 
   /**
-   * A value that increases with every transaction that adds entries, even across restarts. It never
-   * decreases, because the latest block is only overwritten by a later one.
+   * A counter that increases with every transaction that adds log entries, even across restarts. It is
+   * derived from the newest block in the file, which only a newer block can overwrite.
    */
   get position(): number {
     return this.latest.record * itemsBound + this.latest.items;
@@ -134,8 +136,8 @@ export class LogSlots {
   }
 
   /**
-   * Lower bound of the record numbers of all future entries. If no record is open, it is also greater than
-   * those of all earlier entries.
+   * The lowest record number under which a future log entry can be stored. Unless a record is still being
+   * filled, all existing entries have lower numbers.
    */
   get next(): number {
     return this.multiBlock?.number ?? this.open?.record ?? this.nextRecord;
@@ -232,8 +234,8 @@ export class LogSlots {
   }
 
   /**
-   * Releases one live entry per occurrence of a record number, and frees records without live entries. Call
-   * it only after the transaction has committed.
+   * Marks log entries as no longer needed, given the record number of each entry. The blocks of a record with
+   * no remaining entries become reusable. Call it only after the transaction has committed.
    */
   release(records: readonly number[]): void {
     for (const number of records) {
@@ -273,8 +275,8 @@ export class LogSlots {
   }
 
   /**
-   * Rolls back a transaction that did not commit. The open block is closed with the content that the file
-   * has.
+   * Undoes the block allocations of a transaction that did not commit. The partly filled block is abandoned,
+   * because its buffer may contain entries that never reached the file.
    */
   rollBack(): void {
     this.latestWritten = this.latest;

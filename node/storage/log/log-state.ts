@@ -24,10 +24,14 @@ import { LogSlots, missingSlot, type RecordLocation } from './log-slots.js';
 import { DataLossError } from '../storage-error.js';
 
 /**
- * Maximum number of entries released per transaction. Releasing a long log at once would block other work.
+ * Maximum number of compacted log entries whose space is freed per transaction. Freeing a long log at once
+ * would block the event loop.
  */
 const maxReleasedEntries = 20_000;
-/** A gap between two entries that is longer than this can only be corruption. */
+/**
+ * Largest gap between consecutive log positions that is indexed when the file is loaded. A larger gap means
+ * that the position itself is corrupt.
+ */
 const maxGap = 1_000_000;
 
 export type RecordValidator = (entry: Uint8Array, epoch: number, seq: number) => boolean;
@@ -48,7 +52,10 @@ export class LogState implements LogTransaction {
   private readonly saved = new Map<LogReplica, LogReplica>();
   private undo: (() => void)[] = [];
   private pendingReleases: (() => readonly number[])[] = [];
-  /** Queue of the record numbers of dead entries, with one occurrence per entry, oldest first. */
+  /**
+   * Log entries that were compacted or truncated but whose space has not been freed yet, each given by its
+   * record number, oldest first.
+   */
   private readonly toRelease: (readonly number[])[] = [];
 
   constructor(
@@ -71,14 +78,14 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * The durable position of the store. It increases with every transaction that adds entries or changes a
-   * promise or a synced epoch, and never decreases, so a stale copy of the file has a lower one.
+   * A persistent counter that increases with every transaction that adds log entries or changes a replica's
+   * epoch. It never decreases, so a stale copy of the log file can be recognized by its lower value.
    */
   get position(): number {
     return this.durablePosition;
   }
 
-  /** Number of slots that new blocks can overwrite. */
+  /** Number of fixed-size blocks in the log file that are free to be overwritten. */
   get freeSlots(): number {
     return this.slots.freeCount;
   }
@@ -119,8 +126,9 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Scans the file and returns each record's slots in piece order. Single-block records without live entries
-   * are freed immediately, since they make up most of a file that was once large.
+   * Scans the log file and returns, for each record (group of entries), the row numbers of its blocks in
+   * order. Blocks that contain only obsolete entries are freed right away, since they can make up most of the
+   * file.
    */
   private findRecords(): Map<number, number[]> {
     const records = new Map<number, number[]>();
@@ -292,7 +300,8 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Persists the lease duration. It always writes, because it also probes whether the disk accepts writes.
+   * Persists the longest read lease duration seen so far. It writes to the file even if nothing changed,
+   * because the command is also used to test whether the disk accepts writes.
    */
   saveLeaseDuration(leaseMs: number): void {
     if (leaseMs > this.storeRow.leaseMs) this.changeStore({ leaseMs });

@@ -125,7 +125,7 @@ export class LogTables {
     return this.blockStatement.get(slot);
   }
 
-  /** Iterates over all slots in order. Nothing may be written during the iteration. */
+  /** Iterates over all blocks of the log file in row order. Nothing may be written during the iteration. */
   slots(): IterableIterator<[slot: number, block: Uint8Array]> {
     return this.database
       .prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log ORDER BY slot')

@@ -17,7 +17,7 @@ import { applicationIds } from '../schema-migration.js';
 import { ForeignStoreError, DataLossError, isCorruptionError, toOpenError } from '../storage-error.js';
 import { decodeStoreRow, type StoreColumns } from './log-columns.js';
 
-/** The schema of a log that has stored a ring of the oldest supported format. */
+/** Lowest schema version of a log file in the oldest supported data format. */
 const oldestSchema = 4;
 /** The offset of `user_version` in the header of a SQLite file. */
 const userVersionOffset = 60;

@@ -25,16 +25,25 @@ type BlockFields = [
   result?: string,
 ];
 
-/** Limits of a block. A snapshot transfer sends complete blocks, so each must fit into a peer message. */
+/**
+ * Maximum number of idempotency records per stored block. A snapshot transfer sends whole blocks, so each
+ * must fit into one peer message.
+ */
 const maxRecordsPerBlock = 1_000;
 const maxResultBytesPerBlock = 1024 * 1024;
 
-/** Returns the index hash of a record ID. IDs with the same scope have the same hash. */
+/**
+ * Returns the hash under which an idempotency record is indexed. Only the ID's scope, the part that
+ * `recordIdScope` returns, is hashed.
+ */
 export function hashRecordId(recordId: string): number {
   return crc32(recordIdScope(recordId)) | 0;
 }
 
-/** The checksum includes the partition and position, so that a misplaced block is detected. */
+/**
+ * Computes the checksum of a block of idempotency records. It includes the partition and log position, so
+ * that a misplaced block is detected.
+ */
 function blockChecksum(partition: number, lastSeq: number, records: string): number {
   return crc32(records, crc32(`${partition} ${lastSeq}`));
 }
@@ -141,7 +150,10 @@ export class IdempotencyBlocks {
     }
   }
 
-  /** Deletes up to `maxBlocks` blocks of a discarded slot, and returns how many. */
+  /**
+   * Deletes up to `maxBlocks` blocks of idempotency records that belong to a dropped or replaced copy of a
+   * partition (`slot`), and returns how many.
+   */
   reclaim(slot: number, maxBlocks: number): number {
     return this.removeSome.run(slot, maxBlocks).changes;
   }

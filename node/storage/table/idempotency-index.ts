@@ -9,7 +9,7 @@ import type { IdempotencyRecord } from '../../ports.js';
 import { hashRecordId, parseBlock, type IdempotencyRow } from './idempotency-blocks.js';
 
 interface PartitionIndex {
-  /** The partition's slot, or 0 if the table has no data of it. */
+  /** ID under which the table file stores the partition's rows, or 0 if it has none. */
   slot: number;
   /** Value of the change counter when the index was last updated. */
   upToDateAt: number;

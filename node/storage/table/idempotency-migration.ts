@@ -17,7 +17,10 @@ const partitionSql = `SELECT partition FROM replicas WHERE slot = :slot
 const invalidateSql = `UPDATE reply_blocks SET checksum = -1
   WHERE id = (SELECT id FROM reply_blocks WHERE slot = ? AND last_seq >= ? ORDER BY last_seq LIMIT 1)`;
 
-/** Converts all rows, with one transaction per slot so that it needs little memory and disk space. */
+/**
+ * Converts idempotency records from the legacy format, with one row each, to blocks. It uses one transaction
+ * per stored partition, so that it needs little memory and disk space.
+ */
 export function migrateIdempotencyRows(database: Database.Database): void {
   const slots = database.prepare<[], number>('SELECT DISTINCT slot FROM replies').pluck().all();
   for (const slot of slots) database.transaction(() => convertSlot(database, slot)).immediate();

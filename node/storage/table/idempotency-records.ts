@@ -68,7 +68,10 @@ export class IdempotencyRecords {
     this.oldest.clear();
   }
 
-  /** Deletes some blocks of a discarded slot, and returns how many. */
+  /**
+   * Deletes some of the idempotency records of a dropped or replaced copy of a partition (`slot`), and
+   * returns the number of blocks deleted.
+   */
   reclaim(slot: number, maxRows: number): number {
     return this.blocks.reclaim(slot, Math.ceil(maxRows / 100));
   }

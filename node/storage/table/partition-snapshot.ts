@@ -35,7 +35,10 @@ export class PartitionSnapshotReader {
   private lastRecordSeq = 0;
   private rowsDone = false;
 
-  /** An in-memory database cannot have a second connection, so the snapshot is a serialized copy of it. */
+  /**
+   * Opens a consistent snapshot of a partition on a second database connection. An in-memory database cannot
+   * have a second connection, so it is copied instead.
+   */
   constructor(
     source: Database.Database,
     private readonly partition: number,
@@ -91,7 +94,10 @@ export class PartitionSnapshotReader {
     return true;
   }
 
-  /** Writes each idempotency record separately, so that the receiver does not depend on the block format. */
+  /**
+   * Appends the partition's idempotency records to the snapshot chunk, and returns false if the chunk filled
+   * up first. Records are sent individually, so that the receiver does not depend on the storage format.
+   */
   private readBlocks(writer: Writer, maxBytes: number): boolean {
     const blocks = this.blockStatement.iterate(this.slot, this.lastRecordSeq);
     for (const [lastSeq, text, storedChecksum] of blocks) {

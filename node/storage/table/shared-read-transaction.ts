@@ -17,6 +17,8 @@ export class SharedReadTransaction {
   private isOpen = false;
 
   /**
+   * Creates a read transaction that starts on the first read of each event loop iteration.
+   *
    * @param endOfTurn - Schedules a function once, at the end of this event loop iteration.
    * @param onEnd - Called when the transaction ends, so that results cached from it are discarded.
    */

@@ -112,27 +112,27 @@ export class TableFile {
     return this.database.prepare<[], string>('SELECT store_id FROM store').pluck().get() ?? '';
   }
 
-  /** @throws StorageError */
+  /** Returns the row of a key, or null if the key does not exist. @throws StorageError */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     return this.reader.get(partition, key);
   }
 
-  /** @throws StorageError */
+  /** Returns whether a key exists, without reading its value. @throws StorageError */
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
     return this.reader.has(partition, key);
   }
 
-  /** @throws StorageError */
+  /** Reads the rows in a key range of a partition. @throws StorageError */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
     return this.reader.readRange(partition, read);
   }
 
-  /** @throws StorageError */
+  /** Returns the size of a key's value, or 0 if the row is missing or corrupt. @throws StorageError */
   valueBytes(partition: number, key: Uint8Array): number {
     return this.reader.valueBytes(partition, key);
   }
 
-  /** @throws StorageError */
+  /** Returns the stored result for an idempotency key, or null if there is none. @throws StorageError */
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     return this.reader.getIdempotencyRecord(partition, idempotencyKey);
   }
@@ -234,8 +234,8 @@ export class TableFile {
   }
 
   /**
-   * Stages a snapshot chunk without affecting the partition's current rows. Chunk 0 starts a new stage. After
-   * the last chunk, the stage is durable.
+   * Stores one chunk of an incoming snapshot in a staging area, without affecting the partition's current
+   * rows. Chunk 0 starts a new snapshot. After the last chunk, the staged snapshot is durable.
    *
    * @throws StorageError
    */
@@ -264,7 +264,10 @@ export class TableFile {
     return this.transact('staging', write, last ? 'durable' : 'buffered') ? 'staged' : 'full';
   }
 
-  /** Discards an incomplete stage to free its space, when the rest of the snapshot does not fit. */
+  /**
+   * Discards a partly received snapshot to free its disk space. Called when the rest of the snapshot does not
+   * fit.
+   */
   abortStage(partition: number, number: number): void {
     const existing = this.slots.stage(partition);
     if (existing?.number !== number || existing.complete) return;
@@ -306,7 +309,11 @@ export class TableFile {
       : 'full';
   }
 
-  /** Drops a partition and its stage. Returns `full` if the disk is full. @throws StorageError */
+  /**
+   * Drops a partition's rows and any staged snapshot of it. Returns `full` if the disk is full.
+   *
+   * @throws StorageError
+   */
   drop(partition: number): 'dropped' | 'full' {
     this.idempotencyRecords.invalidate(partition);
     const drop = () => {
@@ -321,7 +328,8 @@ export class TableFile {
   }
 
   /**
-   * Deletes up to `maxRows` rows of discarded slots, and returns whether more may remain.
+   * Deletes up to `maxRows` rows left over from dropped or replaced partitions, and returns whether more may
+   * remain.
    *
    * @throws StorageError
    */

@@ -33,7 +33,10 @@ export interface TableResults {
   snapshotOpened: { handle: number; atSeq: number };
   snapshotRead: { rows: Uint8Array; last: boolean };
   staged: { outcome: 'staged' | 'full' | 'malformed' };
-  /** For `logTime`, see the `installSnapshot` effect. */
+  /**
+   * Result of installing a snapshot. `logTime` is the timestamp of the latest log entry that the snapshot
+   * includes.
+   */
   installed: { logTime: number };
   done: object;
 }

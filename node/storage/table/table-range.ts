@@ -1,4 +1,4 @@
-/** Range scans of the table in key order, using the index on (slot, key). */
+/** Scans ranges of a partition's keys in the table file, in key order. */
 import { Buffer } from 'node:buffer';
 import type Database from 'better-sqlite3';
 import { positionAfterKey, keyspaceEnd } from '../../../core/protocol/model/key-range.js';

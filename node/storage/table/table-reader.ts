@@ -65,7 +65,7 @@ export class TableReader {
     this.ranges.clearScanCache();
   }
 
-  /** @throws StorageError if the file cannot be read */
+  /** Reads the rows in a key range of a partition. @throws StorageError if the file cannot be read. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
     return catchCorruption(() => this.ranges.read(partition, read));
   }

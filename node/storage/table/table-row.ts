@@ -81,7 +81,10 @@ export function toSnapshotRecord(
   return { type: 'transactionReply', ...fields, checksum, result: Buffer.from(result, 'latin1') };
 }
 
-/** Returns a placeholder record with an empty idempotency key, which conveys only the log time. */
+/**
+ * Returns a snapshot record that carries only the timestamp of the partition's latest log entry. It is
+ * encoded as an idempotency record with an empty key.
+ */
 export function logTimeRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
   const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
   return toSnapshotRecord(partition, { ...request, epoch: 0, seq, logTime });

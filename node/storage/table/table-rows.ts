@@ -36,7 +36,9 @@ export class TableRows {
     this.upsert.run(slot, row.key, row.epoch, row.seq, row.contentType, row.checksum, row.value);
   }
 
-  /** Deletes up to `maxRows` rows of a discarded slot, and returns how many. */
+  /**
+   * Deletes up to `maxRows` rows of a dropped or replaced copy of a partition (`slot`), and returns how many.
+   */
   reclaim(slot: number, maxRows: number): number {
     return this.reclaimRows.run(slot, maxRows).changes;
   }

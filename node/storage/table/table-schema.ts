@@ -1,7 +1,8 @@
 /**
- * Schema of the table file. Rows belong to a slot, and each partition references its slot. A snapshot is
- * staged in a separate slot and installed by changing that reference. The rows of discarded slots are deleted
- * incrementally. The views show each partition's contents in readable form.
+ * Schema of the table file. Each row is tagged with a "slot" number that identifies one copy of a partition's
+ * data, and each partition references its current slot. An incoming snapshot is written to a new slot and
+ * installed by changing that reference. The rows of unused slots are deleted incrementally. The views show
+ * each partition's contents in readable form.
  */
 import type { Migration } from '../schema-migration.js';
 

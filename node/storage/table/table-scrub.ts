@@ -33,12 +33,18 @@ SELECT found.id, replicas.partition, found.key, found.epoch, found.seq, found.co
 FROM (SELECT * FROM rows WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
-/** Selects a column that is not in the index, so that an index entry without a row is detected. */
+/**
+ * SQL that scans the key index for corruption. It also selects a column that is not in the index, which makes
+ * SQLite detect index entries without a row.
+ */
 const keysSql = `
 SELECT slot, key, epoch FROM rows INDEXED BY sqlite_autoindex_rows_1
 WHERE (slot, key) > (?, ?) ORDER BY slot, key LIMIT ?`;
 
-/** Target duration of the pass over all rows, and of the pass over all keys, within the rate limits below. */
+/**
+ * Target time for the background integrity check to scan all rows once, in seconds. The scan rate is derived
+ * from it.
+ */
 const roundSeconds = 600;
 const minRowsPerSecond = 20;
 const maxRowsPerSecond = 200;

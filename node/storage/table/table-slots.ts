@@ -1,5 +1,6 @@
 /**
- * Tracks the use of each slot: a partition's current rows, a staged snapshot, or discarded rows to delete.
+ * Tracks the "slots" of the table file. A slot is a number that tags one copy of a partition's rows: the
+ * current data, a snapshot being received, or obsolete rows that await deletion.
  */
 import type Database from 'better-sqlite3';
 import { fieldsChecksum } from '../../../platform/checksum.js';
@@ -158,7 +159,10 @@ export class TableSlots {
     this.discard(replica.slot);
   }
 
-  /** Replaces the partition's current slot with the staged one. */
+  /**
+   * Makes a fully received snapshot the partition's current data, and schedules the previous rows for
+   * deletion.
+   */
   installSnapshot(stage: TableStage): void {
     const {
       partition,
@@ -174,12 +178,17 @@ export class TableSlots {
     this.saveReplica({ partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber });
   }
 
-  /** Returns a discarded slot that may still have rows, or undefined if there is none. */
+  /**
+   * Returns the ID of a dropped or replaced copy of a partition whose rows still have to be deleted, or
+   * undefined if there is none.
+   */
   discardedSlot(): number | undefined {
     return this.discarded.at(-1);
   }
 
-  /** Removes a discarded slot once all its rows have been deleted. */
+  /**
+   * Stops tracking a dropped or replaced copy of a partition (`slot`) once all its rows have been deleted.
+   */
   release(slot: number): void {
     this.discarded = this.discarded.filter((other) => other !== slot);
     this.deleteDiscarded.run(slot);

@@ -29,11 +29,17 @@ import { checkpoint } from '../wal.js';
 const freeShare = { start: 1 / 4, stop: 1 / 8 };
 /** Minimum free space that is worth reclaiming. */
 const minFreeBytes = 64 * 1024 * 1024;
-/** Number of checks of an idle file per waiting period (`delayMs`). */
+/** How many times the table file's free space is checked during the delay that precedes shrinking it. */
 const checksPerDelay = 6;
-/** Budget of freelist entries searched per step, over all moved pages. It takes about 50 ms. */
+/**
+ * Limit on the work of one vacuum step: the number of pages moved times the length of SQLite's freelist,
+ * which is searched for each page. It corresponds to about 50 ms.
+ */
 const searchedPages = 18_000_000;
-/** Maximum free space for shrinking. With a longer freelist, progress would be negligible. */
+/**
+ * Amount of free space in the table file above which incremental vacuum is not attempted, because SQLite's
+ * freelist is then too long for it to make progress.
+ */
 const maxFreeBytes = 8 * 1024 * 1024 * 1024;
 /**
  * Maximum number of bytes moved per second. `scarce` applies if the disk has less than `lowSpaceBytes` free.
@@ -42,7 +48,10 @@ const stepBytes = { normal: 4 * 1024 * 1024, scarce: 512 * 1024 };
 const lowSpaceBytes = 512 * 1024 * 1024;
 /** Required free disk space as a multiple of one step, to cover the WAL, the file and concurrent writes. */
 const stepsAhead = 4;
-/** Multiple of the reserve that must remain available to the table. Below that, it has to conserve space. */
+/**
+ * Minimum space that must remain available to the table for a vacuum step to run, as a multiple of the disk
+ * space reserve.
+ */
 const minReserves = 2;
 /** Maximum size of live data for rebuilding the file, which takes a second or two on most disks. */
 const maxRebuildBytes = 256 * 1024 * 1024;
@@ -94,7 +103,11 @@ export class TableVacuum {
    */
   private isCheckpointed = true;
 
-  /** @param delayMs - How long space must be free before it is reclaimed. */
+  /**
+   * Creates the background task that shrinks the table file.
+   *
+   * @param delayMs - How long space must be free before it is returned to the disk.
+   */
   constructor(
     private readonly database: Database.Database,
     private readonly delayMs: number,

@@ -22,7 +22,10 @@ const lowSpaceBytes = 512 * 1024 * 1024;
 /** Estimated write amplification of a snapshot transfer, counting both the WAL and the file. */
 const snapshotWriteAmplification = 3;
 const retryMs = 200;
-/** One second, because the scrub rate is given in rows per second. */
+/**
+ * Interval between steps of the background integrity check. It must be one second, because each step checks
+ * the configured number of rows per second.
+ */
 const scrubIntervalMs = 1_000;
 const reclaimRows = 1_000;
 const reclaimIntervalMs = 20;
@@ -168,9 +171,8 @@ class TableWriter {
   }
 
   /**
-   * Returns whether a snapshot chunk fits. It is checked per chunk, because chunks arrive faster than disk
-   * space is polled. Snapshots may use up to half of the reserve, so that a disk with only the reserve left
-   * can receive a partition that has shrunk and then drop the larger version.
+   * Returns whether the disk has room for an incoming snapshot chunk. Snapshots may use up to half of the
+   * disk space reserve, so that a nearly full worker can still replace a partition with a smaller copy.
    */
   private hasSpaceFor(chunkBytes: number): boolean {
     const { freeBytes, reserveBytes } = this.diskCapacity();

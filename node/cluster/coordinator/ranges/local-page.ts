@@ -1,7 +1,7 @@
 /**
- * Reads the first rows of a range from several local partitions. Keys are spread evenly, so only a few rows
- * are read from each partition at first. If that does not fill the page, only the partition whose truncation
- * bounds the result is read further.
+ * Reads one page of a key listing from several local partitions. Keys are spread evenly, so at first only a
+ * few rows are read from each partition. If the merged rows do not fill the page, reading continues in the
+ * partition that has advanced least in key order.
  */
 import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
 import { toKeyString } from '../../../../core/protocol/wire/entry.js';
@@ -24,12 +24,12 @@ import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js
 import { PartitionScan } from './partition-scan.js';
 
 /**
- * Initial read size per partition, relative to an even share. The margin makes one read sufficient in most
- * cases.
+ * Factor by which the first read of each partition exceeds that partition's even share of the page. The
+ * margin makes a second read unnecessary in most cases.
  */
 const spareShare = 1.5;
 const spareRows = 3;
-/** Approximate CPU costs, in microseconds. */
+/** Approximate CPU cost of each step of a key listing, in microseconds, charged to the event loop budget. */
 const batchedReadCost = 10;
 const stepCost = 20;
 const rowCost = 1;
@@ -45,7 +45,7 @@ export class LocalPageReader {
     private readonly local: LocalReplicas,
     private readonly budget: EventLoopBudget,
     private readonly request: RangeRequest,
-    /** Called exactly once. */
+    /** Callback that receives the page. It is called exactly once. */
     private readonly done: (respond: RangeResponse) => void,
   ) {
     const { partitions, start, end, isReverse, wanted, limit } = request;
@@ -68,7 +68,10 @@ export class LocalPageReader {
     else this.readFirstOfAll(first.nextRead(first.next), 0);
   }
 
-  /** Performs the first read, which is the same for all partitions, so that the table can batch it. */
+  /**
+   * Reads the first rows of every partition, starting at index `from`. All partitions use the same query, so
+   * that the table can execute them as one batch.
+   */
   private readFirstOfAll(read: RangeRead, from: number): void {
     for (let at = from; at < this.scans.length; at += thresholds.listingPartitionsPerStep) {
       if (this.budget.isSpent) return this.budget.wait(() => this.readFirstOfAll(read, at));
@@ -122,7 +125,10 @@ export class LocalPageReader {
     this.continueScans(unfinished);
   }
 
-  /** Returns the scans that bound the merged result and must continue, or none if the page is complete. */
+  /**
+   * Returns the partition scans that must read more rows before the page can be filled, because they have
+   * advanced least in key order. Returns none if the page is complete.
+   */
   private scansToContinue(
     succeeded: readonly PartitionScan[],
     { rows, next }: PartitionRangeResult,
@@ -176,9 +182,8 @@ interface RejectedPartition {
 type Done = (part: PartitionRangeResult, refused: RejectedPartition[]) => void;
 
 /**
- * Reads the values of listed keys, up to the response size limit. A key that has since been deleted is
- * omitted, and one that has been overwritten is returned in its new version. Either state existed at some
- * point during the request.
+ * Reads the values of listed keys, up to the response size limit. A key that was deleted after it was listed
+ * is omitted, and one that was overwritten is returned with its new value.
  */
 function readValues(
   { local, budget }: { local: LocalReplicas; budget: EventLoopBudget },

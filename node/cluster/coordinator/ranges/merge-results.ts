@@ -11,8 +11,8 @@ import { isRuleEnabled } from '../../../../core/safety-rules.js';
 export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;
 
 /**
- * Returns the first `limit` rows of all parts. The result ends no later than the earliest point at which a
- * part was truncated, because that part may have unread rows beyond it.
+ * Merges sorted partial results of a range read, and returns the first `limit` rows. If a partial result is
+ * incomplete, the merged rows end where it ends, because its unread rows could sort before any later row.
  */
 export function mergeRangeResults(
   parts: readonly PartitionRangeResult[],
@@ -29,7 +29,10 @@ export function mergeRangeResults(
   return { rows: rows.slice(0, limit), next: resumePositionAfter(last, isReverse) };
 }
 
-/** Returns the earliest position, in read order, at which a part was truncated, or null if none was. */
+/**
+ * Returns the first key, in read order, at which any of the partial results stops short, or null if all are
+ * complete.
+ */
 function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean): Uint8Array | null {
   const takesSmallest = isReverse !== isRuleEnabled('partial-results-bound-page');
   let found: { position: Uint8Array; text: string } | null = null;
@@ -42,10 +45,7 @@ function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean):
   return found?.position ?? null;
 }
 
-/**
- * Collects the rows that precede `next`. Each part is ordered, so its scan stops at the first row beyond that
- * position.
- */
+/** Collects the rows of all partial results that come before the key `next` in read order. */
 function rowsUpTo(
   parts: readonly PartitionRangeResult[],
   next: Uint8Array | null,
@@ -63,7 +63,10 @@ function rowsUpTo(
   return found;
 }
 
-/** Returns false for a repeated common prefix. Its keys span many partitions, but it is listed only once. */
+/**
+ * Filter that removes duplicate common prefixes from a sorted listing with a delimiter. Several partitions
+ * can report the same prefix, but it must be listed only once.
+ */
 function isFirstOccurrence(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
   const before = rows[at - 1];
   if (row.version !== null || before?.version !== null) return true;

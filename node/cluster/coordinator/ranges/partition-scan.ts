@@ -13,7 +13,7 @@ import {
 import { Buffer } from 'node:buffer';
 import type { DelimiterGrouping } from '../../../../core/protocol/model/range-query.js';
 
-/** Number of keys that one step of a count scans. */
+/** Maximum number of keys to scan per table read when counting the keys in a range. */
 const countBatchSize = 20_000;
 
 export class PartitionScan {
@@ -27,9 +27,12 @@ export class PartitionScan {
     readonly epoch: number,
     private readonly request: RangeRequest,
     private readonly wanted: RangeProjection,
-    /** The position at which to resume, or null if the range is exhausted. */
+    /** The key at which the scan resumes, or null if it has reached the end of the range. */
     public next: Uint8Array | null,
-    /** Number of rows at which the scan pauses. */
+    /**
+     * Number of rows to collect before the scan pauses so that its results can be merged with other
+     * partitions'.
+     */
     public rowTarget: number,
   ) {}
 

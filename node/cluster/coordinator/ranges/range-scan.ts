@@ -40,7 +40,8 @@ export interface RangeScanOptions {
 const rangeRpcKind = 'range';
 const baseTimeoutMs = 1_000;
 /**
- * Standard deviations added to a worker's expected share of a page. Only one page in thousands needs more.
+ * Safety margin for the number of rows requested from each worker, in standard deviations above its expected
+ * share of the page. Only one page in thousands then needs a second request.
  */
 const marginDeviations = 4;
 
@@ -61,7 +62,10 @@ class RangeScan {
   private range;
   /** The responses received in this round. */
   private responses: RangeResponse[] = [];
-  /** Partitions without a response in this round, with the reason. Null until there is a ring. */
+  /**
+   * Partitions that have not yet returned rows for the current round of requests, each with the reason. Null
+   * until this worker has a ring configuration.
+   */
   private missing: Map<number, Missing> | null = null;
   private pendingRequests = 0;
   private attempts = 0;
@@ -74,7 +78,7 @@ class RangeScan {
     private readonly options: RangeScanOptions,
     private readonly query: RangeQuery,
     private readonly deadline: number,
-    /** Called exactly once. */
+    /** Callback that receives the result of the range query. It is called exactly once. */
     private readonly done: (result: RangeResult) => void,
   ) {
     this.range = query.range;
@@ -89,7 +93,10 @@ class RangeScan {
     else if (this.retryAt <= now) this.sendRequests();
   }
 
-  /** Retries a paused listing immediately, because its partitions may be reachable now. */
+  /**
+   * If this key listing is waiting to retry, retries it now. Called when its partitions may have become
+   * reachable.
+   */
   retry(): void {
     if (this.retryAt < Infinity) this.sendRequests();
   }
