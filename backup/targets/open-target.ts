@@ -31,7 +31,7 @@ export async function openTargetAt(location: string): Promise<BackupTarget> {
 export async function openSerializedTarget(json: string): Promise<BackupTarget> {
   const spec = validateTargetSpec(JSON.parse(json));
   if (spec !== null) return openTarget(spec);
-  throw new InvalidTargetError('the target is malformed');
+  throw new InvalidTargetError('the backup target specification is malformed');
 }
 
 /** Opens the target, together with its encryption keys. @throws TargetError if a key is invalid. */

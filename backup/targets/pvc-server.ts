@@ -87,7 +87,7 @@ async function* readBody(request: IncomingMessage): AsyncGenerator<Buffer> {
   const chunks = request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>;
   for await (const chunk of chunks) {
     length += chunk.length;
-    if (length > maxUploadBytes) throw new TargetError('refused', 'the file is too large');
+    if (length > maxUploadBytes) throw new TargetError('refused', 'the uploaded backup file is too large');
     yield chunk;
   }
 }

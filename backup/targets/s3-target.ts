@@ -62,26 +62,26 @@ export class S3Target implements BackupTarget {
 
   async put(name: string, content: Uint8Array): Promise<void> {
     const object = { Bucket: this.bucket, Key: this.prefix + name };
-    await this.request(`writing ${name}`, () =>
+    await this.request(`cannot write ${name}`, () =>
       this.client.send(new PutObjectCommand({ ...object, Body: content, ContentLength: content.length })),
     );
   }
 
   async get(name: string): Promise<Readable> {
-    const found = await this.request(`reading ${name}`, () =>
+    const found = await this.request(`cannot read ${name}`, () =>
       this.client.send(new GetObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
     );
     const { Body: body } = found;
     if (body === undefined)
       throw new TargetError('unreachable', `${this.description}: ${name} has no content`);
-    const chunks = readBody(body as Readable, `${this.description}: reading ${name}`);
+    const chunks = readBody(body as Readable, `${this.description}: cannot read ${name}`);
     return Readable.from(chunks, { objectMode: false });
   }
 
   async *list(prefix: string): AsyncIterable<StoredFile> {
     let next: string | undefined;
     do {
-      const page = await this.request(`listing ${prefix}`, () =>
+      const page = await this.request(`cannot list ${prefix}`, () =>
         this.client.send(
           new ListObjectsV2Command({
             Bucket: this.bucket,
@@ -97,7 +97,7 @@ export class S3Target implements BackupTarget {
   }
 
   async delete(name: string): Promise<void> {
-    await this.request(`deleting ${name}`, () =>
+    await this.request(`cannot delete ${name}`, () =>
       this.client.send(new DeleteObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
     );
   }

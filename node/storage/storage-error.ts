@@ -96,5 +96,5 @@ export function withStorageError<T>(operation: string, run: () => T): T {
 export function toOpenError(what: string, error: unknown): unknown {
   if (isCorruptionError(error))
     return new DataLossError(`${what} is corrupt: ${describeError(error)}`, { cause: error });
-  return sqliteCode(error) === '' ? error : toStorageError(`opening ${what}`, error);
+  return sqliteCode(error) === '' ? error : toStorageError(`cannot open ${what}`, error);
 }

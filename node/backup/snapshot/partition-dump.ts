@@ -71,7 +71,7 @@ export class PartitionDumper {
       table.pragma(`main.cache_size = -${cacheKibibytes}`);
       return new DataFileBuilder('partition', this.fileBytes, table);
     } catch (error) {
-      throw toStorageError('opening the table for a backup', error);
+      throw toStorageError('cannot open the table file for a backup', error);
     }
   }
 
@@ -104,7 +104,7 @@ export class PartitionDumper {
     } catch (error) {
       file.discard();
       if (error instanceof CorruptPartitionError) throw error;
-      throw toStorageError('reading the table for a backup', error);
+      throw toStorageError('cannot read the table file for a backup', error);
     }
   }
 }

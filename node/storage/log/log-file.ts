@@ -267,7 +267,7 @@ export class LogFile {
    * @throws StorageError
    */
   read(partition: number, fromSeq: number, maxBytes: number): Entry[] {
-    return withStorageError('reading the log', () => {
+    return withStorageError('cannot read the log file', () => {
       const locations = this.locate(partition, fromSeq, maxReadEntries);
       return this.recordReader.read(partition, fromSeq, locations, maxBytes);
     });
@@ -341,7 +341,7 @@ export class LogFile {
    * Ensures that all committed transactions survive a power loss. @throws StorageError if the disk fails.
    */
   makeDurable(): void {
-    withStorageError('syncing the log', () => syncAll(this.database));
+    withStorageError('cannot sync the log file', () => syncAll(this.database));
   }
 
   close(): void {

@@ -113,7 +113,8 @@ export class LogTables {
   }
 
   private rollBack(): void {
-    if (this.database.inTransaction) withStorageError('rollback', () => this.rollbackStatement.run());
+    if (this.database.inTransaction)
+      withStorageError('cannot roll back a log transaction', () => this.rollbackStatement.run());
   }
 
   /** Closes the WAL descriptor. Call it before closing the database. */

@@ -28,7 +28,9 @@ function handle(request: LogWriterRequest): LogWriterReply {
   if (request.type === 'finishCheckpoint')
     return {
       type: 'checkpointed',
-      isComplete: withStorageError('checkpoint', () => tryCheckpoint(database, 'PASSIVE')),
+      isComplete: withStorageError('cannot checkpoint the log file', () =>
+        tryCheckpoint(database, 'PASSIVE'),
+      ),
     };
   const startedAt = clock.now();
   const outcome = commit(request.rows);

@@ -68,7 +68,7 @@ export class PartitionSnapshotReader {
       const last = this.readRows(writer, maxBytes) && this.readIdempotencyRecords(writer, maxBytes);
       return { rows: writer.take(), last };
     } catch (error) {
-      throw toStorageError('reading a snapshot', error);
+      throw toStorageError('cannot read a partition snapshot', error);
     }
   }
 

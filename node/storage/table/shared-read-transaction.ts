@@ -52,7 +52,7 @@ export class SharedReadTransaction {
     try {
       statement.run();
     } catch (error) {
-      throw toStorageError('reading the table', error);
+      throw toStorageError('cannot read the table file', error);
     }
   }
 }

@@ -170,7 +170,7 @@ export class TableFile {
       if (existing === undefined) merged.set(partition, [...entries]);
       else for (const entry of entries) existing.push(entry);
     }
-    const fits = this.transact('applying', () => {
+    const fits = this.transact('cannot apply log entries to the table file', () => {
       for (const entries of merged.values())
         this.migrateFor(Math.max(dataFormat, highestEntryFormat(entries)));
       const replicas = [...merged.keys()].map((partition) => this.slots.ensureReplica(partition));
@@ -221,14 +221,15 @@ export class TableFile {
    */
   checkpoint(): AppliedPosition[] {
     const increment = this.database.prepare('UPDATE store SET checkpoints = checkpoints + 1');
-    if (this.transact('checkpoint', () => increment.run(), 'durable')) this.synced = this.positions();
+    if (this.transact('cannot checkpoint the table file', () => increment.run(), 'durable'))
+      this.synced = this.positions();
     return this.synced;
   }
 
   /** Opens a snapshot of a partition, which the caller must close. @throws StorageError */
   openSnapshot(partition: number): PartitionSnapshotReader {
     return withStorageError(
-      'opening a snapshot',
+      'cannot open a partition snapshot',
       () => new PartitionSnapshotReader(this.database, partition),
     );
   }
@@ -261,7 +262,9 @@ export class TableFile {
       stage.complete = last;
       this.slots.saveStage(stage);
     };
-    return this.transact('staging', write, last ? 'durable' : 'buffered') ? 'staged' : 'full';
+    return this.transact('cannot store a snapshot chunk', write, last ? 'durable' : 'buffered')
+      ? 'staged'
+      : 'full';
   }
 
   /**
@@ -271,7 +274,7 @@ export class TableFile {
   abortStage(partition: number, number: number): void {
     const existing = this.slots.stage(partition);
     if (existing?.number !== number || existing.complete) return;
-    this.transact('aborting a snapshot transfer', () => this.slots.dropStage(partition), 'buffered');
+    this.transact('cannot abort a snapshot transfer', () => this.slots.dropStage(partition), 'buffered');
   }
 
   private putRecords(stage: TableStage, records: readonly SnapshotRecord[]): void {
@@ -304,7 +307,11 @@ export class TableFile {
       'a staged snapshot must be complete before it is installed',
     );
     this.idempotencyRecords.invalidate(partition);
-    return this.transact('installing a snapshot', () => this.slots.installSnapshot(stage), 'durable')
+    return this.transact(
+      'cannot install a partition snapshot',
+      () => this.slots.installSnapshot(stage),
+      'durable',
+    )
       ? 'installed'
       : 'full';
   }
@@ -320,11 +327,11 @@ export class TableFile {
       this.slots.dropStage(partition);
       this.slots.dropReplica(partition);
     };
-    return this.transact('dropping a partition', drop) ? 'dropped' : 'full';
+    return this.transact('cannot drop a partition from the table file', drop) ? 'dropped' : 'full';
   }
 
   dropStage(partition: number): void {
-    this.transact('dropping a stage', () => this.slots.dropStage(partition));
+    this.transact('cannot drop a staged snapshot', () => this.slots.dropStage(partition));
   }
 
   /**
@@ -336,7 +343,7 @@ export class TableFile {
   reclaim(maxRows: number): boolean {
     const slot = this.slots.discardedSlot();
     if (slot === undefined) return false;
-    const fits = this.transact('reclaiming', () => {
+    const fits = this.transact('cannot delete obsolete rows from the table file', () => {
       const removed = this.rows.reclaim(slot, maxRows) || this.idempotencyRecords.reclaim(slot, maxRows);
       if (removed === 0) this.slots.release(slot);
     });
@@ -386,17 +393,17 @@ export class TableFile {
    * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageError
    */
   checkpointWal(): void {
-    withStorageError('checkpointing the write-ahead log', () => tryCheckpoint(this.database, 'PASSIVE'));
+    withStorageError('cannot checkpoint the write-ahead log', () => tryCheckpoint(this.database, 'PASSIVE'));
   }
 
   /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageError */
   emptyWal(): boolean {
-    return withStorageError('truncating the write-ahead log', () => truncateWal(this.database));
+    return withStorageError('cannot truncate the write-ahead log', () => truncateWal(this.database));
   }
 
   /** Ensures that all applied entries survive a power loss. @throws StorageError if the disk fails. */
   makeDurable(): void {
-    withStorageError('syncing the table', () => syncAll(this.database));
+    withStorageError('cannot sync the table file', () => syncAll(this.database));
     this.synced = this.positions();
   }
 

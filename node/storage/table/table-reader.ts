@@ -104,6 +104,6 @@ function catchCorruption<T>(read: () => T): T | 'corrupt' {
     return read();
   } catch (error) {
     if (isCorruptionError(error)) return 'corrupt';
-    throw toStorageError('reading the table', error);
+    throw toStorageError('cannot read the table file', error);
   }
 }

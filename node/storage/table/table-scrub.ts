@@ -100,7 +100,8 @@ export class TableScrub {
       if (this.phase === 'keys') return this.stepKeys(limit);
       return this.stepBlocks(Math.ceil(limit / 10));
     } catch (error) {
-      if (!isCorruptionError(error)) throw toStorageError('scrubbing the table', error);
+      if (!isCorruptionError(error))
+        throw toStorageError('cannot check the table file for corruption', error);
       this.startPhase(nextPhase[this.phase]);
       return new Set([null]);
     }

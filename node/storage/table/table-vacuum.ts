@@ -126,7 +126,8 @@ export class TableVacuum {
       else this.nextCheckAt = now + this.delayMs / checksPerDelay;
     } catch (error) {
       // Nothing was changed, and the next call retries.
-      if (!isDiskFullError(error) && !isLockError(error)) throw toStorageError('vacuuming the table', error);
+      if (!isDiskFullError(error) && !isLockError(error))
+        throw toStorageError('cannot vacuum the table file', error);
     }
   }
 
@@ -188,7 +189,7 @@ export function rebuildTableFile(file: string): void {
     // Without space, with a locked file or with corruption, keep using the existing file.
     const isDiskFull = isDiskFullError(error) || (error as NodeJS.ErrnoException).code === 'ENOSPC';
     if (!isDiskFull && !isLockError(error) && !isCorruptionError(error))
-      throw toStorageError('rebuilding the table file', error);
+      throw toStorageError('cannot rebuild the table file', error);
   } finally {
     database.close();
     rmSync(temporary, { force: true });
