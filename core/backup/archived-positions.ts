@@ -104,7 +104,8 @@ export class ArchivedPositionTracker {
   }
 
   /**
-   * Returns whether the archive has reached the cut. `passed` means that the cut is in a gap and unusable.
+   * Returns whether the log archive contains every partition up to the given consistent cut. `passed` means
+   * that the cut lies in a gap of the archive, and can never be used.
    */
   checkCut({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
     if (positions.some(({ partition, seq }) => (this.partitionStates[partition]?.sinceSeq ?? 0) > seq))

@@ -6,7 +6,7 @@
  *       ^                               |                   |                                     \--> Partial
  *       +-- worker disconnects, or its log has a gap -------+           deadline, publish error: --> Failed
  *
- * `Completed`, `Partial` and `FailedAttempt` are final. Late reports are ignored, and the next backup starts from
+ * `Completed`, `Partial` and `Failed` are final. Late reports are ignored, and the next backup starts from
  * scratch.
  */
 import type { WorkerId } from '../ring/ring-record.js';
@@ -98,8 +98,8 @@ interface PartitionState {
  */
 const primaryWaitMs = 60_000;
 /**
- * A partition is omitted only after more than `failuresMax` failures that span at least `failingMs`, because
- * the target may be temporarily unreachable or too slow for the current write load.
+ * Number of failures after which a partition may be omitted from the backup. The failures must also span at
+ * least `failingMs`, because the backup target may be only temporarily unreachable or slow.
  */
 const failuresMax = 8;
 const failingMs = 1_800_000;
@@ -107,7 +107,10 @@ const failingMs = 1_800_000;
 const immediateTries = 3;
 const pauseMs = 1_000;
 const pauseMsMax = 60_000;
-/** Time for a replica to reach the cut. After that it is assumed to be disconnected or hung. */
+/**
+ * Time limit for a replica to back up its log through the consistent cut, in milliseconds. After that, the
+ * replica is assumed to be disconnected or hung.
+ */
 const finishMs = 600_000;
 
 /** Coordinates one full backup from the first assignment to the manifest. */

@@ -33,14 +33,14 @@ export interface RecoveryTarget extends Pick<RestoreSpec, 'store' | 'backup' | '
   /** The cluster to use if `store` is empty and the target has backups of this cluster. */
   defaultStore?: string;
   /**
-   * Applies the rules of a prefix restore. Without `at`, it selects the newest backup without the log, since
-   * the log contains the change that is to be undone. With `at`, it accepts a time outside the recovery
-   * ranges.
+   * Whether the recovery point is for restoring a key prefix into a running cluster. Without `at`, the newest
+   * backup is then used without the log archive, which would replay the change that is to be undone. With
+   * `at`, a time outside the recovery windows is accepted.
    */
   isPrefixRestore?: boolean;
 }
 
-/** The timelines that a request refers to. */
+/** The timelines (incarnations of a cluster in the backup target) from which a restore request may select. */
 export interface TimelineScope {
   timelines: Timeline[];
   /** The backup that the request names, if any. */
@@ -50,7 +50,8 @@ export interface TimelineScope {
 /** Explains why no recovery point can be selected. */
 export interface SelectionError {
   /**
-   * `empty`: no matching backup exists. `request`: the user must choose differently. `corruptionError`: data is lost.
+   * The category of the error. `empty` means that no matching backup exists, `request` that the user must
+   * change the request, and `damage` that backup data is corrupt or missing.
    */
   kind: 'empty' | 'request' | 'damage';
   refused: string;
@@ -130,7 +131,10 @@ export function matchesBackupName({ directory, manifest }: StoredBackup, name: s
   return manifest.id === name || directory === name;
 }
 
-/** Backup IDs are times, so clusters with the same schedule have backups with the same ID. */
+/**
+ * Selects the timelines for a request that names a backup. The name can be ambiguous, because backup IDs are
+ * timestamps, which clusters with the same schedule share.
+ */
 function selectScopeByName(timelines: Timeline[], name: string): TimelineScope | SelectionError {
   const [named, ...others] = listReadableBackups(timelines).filter((backup) =>
     matchesBackupName(backup, name),

@@ -22,12 +22,18 @@ export interface ConsistentCut {
 
 /** How long a worker pauses writes for a cut before it resumes them automatically. */
 export const writePauseMs = 50;
-/** The longest pause that the controller may request after a shorter one has expired too early. */
+/**
+ * Maximum duration for which the controller may ask workers to pause writes for a consistent cut, in
+ * milliseconds.
+ */
 export const maxWritePauseMs = 2_000;
 /**
  * A worker's rejection reason when its pause expired before the controller ended it. Part of the protocol:
  * workers of other releases send this exact text, so it must not change.
  */
 export const writePauseExpiredReason = 'it had to let its writes go';
-/** How long a worker tries to confirm its positions after writes have resumed. */
+/**
+ * Time limit for a worker to confirm the log positions that it reported for a consistent cut, in
+ * milliseconds. It starts when writes resume.
+ */
 export const cutConfirmTimeoutMs = 1_000;

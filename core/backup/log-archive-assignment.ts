@@ -4,14 +4,20 @@ import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } 
 
 interface PartitionState {
   worker: WorkerId | null;
-  /** Workers that failed to archive it. They are chosen again only if there is no other candidate. */
+  /**
+   * Workers that failed to archive the partition's log. They are chosen again only if there is no other
+   * candidate.
+   */
   readonly failed: Set<WorkerId>;
   retryAt: number;
 }
 
 export interface AssignedPartition {
   partition: number;
-  /** Every candidate has failed before, so the worker must accept a gap. */
+  /**
+   * True if every candidate worker has already failed to archive the partition, so that the assigned one must
+   * accept a gap in the archive.
+   */
   isLastResort: boolean;
 }
 
@@ -57,7 +63,10 @@ export class LogArchiveAssignment {
     this.partitionStates[partition]?.failed.clear();
   }
 
-  /** Takes the partition from `worker`, if assigned to it. It is not reassigned before `restUntil`. */
+  /**
+   * Unassigns the partition from `worker`, if that worker is archiving it. The partition is not reassigned
+   * before `retryAt`.
+   */
   release(partition: number, worker: WorkerId, retryAt: number): void {
     const part = this.partitionStates[partition];
     if (part?.worker !== worker) return;

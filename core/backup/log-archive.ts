@@ -75,8 +75,8 @@ const retryMs = 5_000;
 const laggingMs = 5_000;
 const responseTimeoutMs = 120_000;
 /**
- * Time limit for gathering. It is exceeded only if the target is unreachable, and the entries are then read
- * from the logs again.
+ * Time limit for collecting the files that workers archived for the previous controller, in milliseconds. If
+ * it is exceeded, those entries are archived again from the logs.
  */
 const gatherMs = 15_000;
 
@@ -100,7 +100,10 @@ export class LogArchive {
   /** Monotonic time since which every consistent cut has failed; null if the last one succeeded. */
   refusedSince: number | null = null;
   private startedAt = 0;
-  /** Calls of `requestRestorePoint`: in total, before the current restore point, and before the last written one. */
+  /**
+   * Counts of `requestRestorePoint` calls: all of them (`made`), those before the restore point in progress
+   * began (`started`), and those that a written restore point covers (`served`).
+   */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
 

@@ -21,9 +21,8 @@ export interface MetadataSchema {
   /** Validators by member name. */
   checks: Record<string, JsonValidator>;
   /**
-   * The members that were written before checksums were introduced. Never extend this list. A document
-   * without a checksum is rejected if it has any other member, so corrupting the name `checksum` cannot
-   * disable it.
+   * The JSON properties that a document without a checksum may have, namely those that predate checksums.
+   * Never extend this list: it ensures that corrupting the property name `checksum` cannot disable the check.
    */
   uncheckedMembers: readonly string[];
 }

@@ -25,7 +25,10 @@ export interface ContiguousLogRange {
   last: RestorePoint;
 }
 
-/** A recovery window. For a backup without a log archive, both bounds are the time of its cut. */
+/**
+ * A period of time to which the cluster can be restored. For a backup without a log archive, it is the single
+ * moment that the backup captured.
+ */
 export interface RecoveryWindow {
   fromMs: number;
   toMs: number;

@@ -78,7 +78,10 @@ export interface RestoreFailure {
   permanent: boolean;
 }
 
-/** Marks a failure as permanent. Part of the wire format, since released messages cannot gain fields. */
+/**
+ * Prefix of an error message that marks a restore failure as permanent. It is part of the wire format, and
+ * must not change.
+ */
 const permanentPrefix = 'Restore failed: ';
 
 /** Returns the value of `failed` for an error that the worker does not retry. */

@@ -36,14 +36,17 @@ export const emptyRetentionCounts: RetentionCounts = {
   yearly: 0,
 };
 
-/** Backups with a common owner, such as a schedule. Other backups do not count against its policy. */
+/** A set of backups with its own retention policy, such as those created by one schedule. */
 export interface BackupGroup {
   ids: string[];
-  /** Null retains all of them. */
+  /** The group's retention counts, or null to retain all its backups. */
   keep: RetentionCounts | null;
 }
 
-/** The counts apply to all backups of the cluster. Each group can only retain more. */
+/**
+ * The backup retention policy of a cluster. Its counts apply to all backups, and the policies of backup
+ * groups can only retain additional ones.
+ */
 export interface RetentionPolicy extends RetentionCounts {
   groups?: BackupGroup[];
 }
@@ -145,8 +148,9 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
 }
 
 /**
- * Returns, for each log range in the recovery window, the backup needed for its earliest restore point in the
- * window. The entire archive also counts as a range, in case some of its restore points cannot be read.
+ * Returns the backups that point-in-time recovery needs as starting points: for each contiguous range of the
+ * log archive, the one from which its earliest restore point in the recovery window is reached. The entire
+ * archive also counts as a range, in case some restore points cannot be read.
  *
  * @param successful - The successful backups, newest first.
  */
@@ -167,9 +171,9 @@ function basesOfWindow(
 }
 
 /**
- * Returns the backups that will become the base of the window as it advances: the first of each period of the
- * window's length. Without them, a policy shorter than the window would delete every successor of the current
- * base, and neither that base nor the log after it could ever be deleted.
+ * Returns the backups that point-in-time recovery will need as starting points when the recovery window
+ * advances: the first of each period of the window's length. If they were deleted, the current starting
+ * backup and the log archive after it could never be deleted.
  *
  * @param successful - The successful backups, newest first.
  */

@@ -107,8 +107,8 @@ export function isSafePath(path: string): boolean {
 }
 
 /**
- * Returns whether a directory within a target is named like a part of the layout: a local cluster, a
- * timeline, its backups or its log. Skipping such a directory could hide a newer recovery point.
+ * Returns whether a directory in a backup target is named like one that Kvorum creates for backups or the log
+ * archive. A search for the latest recovery point must not skip such a directory.
  */
 export function mayContainBackups(directory: string): boolean {
   const name = directory.split('/').at(-1) ?? '';

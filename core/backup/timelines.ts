@@ -20,11 +20,14 @@ export interface UnreadableBackup {
 export interface Timeline {
   /** The directory within the target, or '' for the target itself. */
   directory: string;
-  /** Selects this timeline when it is given instead of a cluster ID. */
+  /** ID of the timeline, which a user can specify in place of a cluster ID to select it. */
   id: string;
-  /** Empty if neither a manifest nor a directory name identifies the cluster. */
+  /**
+   * ID of the cluster that wrote the timeline, or '' if neither a manifest nor a directory name identifies
+   * it.
+   */
   clusterId: string;
-  /** Newest first. */
+  /** The timeline's backups, newest first. */
   backups: StoredBackup[];
   unreadable: UnreadableBackup[];
   /** All restore points that are known to have been written, readable or not, in order. */
@@ -32,10 +35,10 @@ export interface Timeline {
 }
 
 export interface TargetContents {
-  /** Newest first. */
+  /** All readable backups in the backup target, newest first. */
   backups: readonly StoredBackup[];
   unreadable: readonly UnreadableBackup[];
-  /** By timeline directory. */
+  /** The restore points in the backup target, by timeline directory. */
   restorePoints: ReadonlyMap<string, readonly RestorePointFile[]>;
 }
 
@@ -100,8 +103,8 @@ export function matchesTimelineSelector({ id, clusterId, backups }: Timeline, se
 }
 
 /**
- * Returns the period in which the timeline was written. File names count, so corruption does not hide a
- * fork.
+ * Returns the period in which a timeline's backups and restore points were written. Unreadable files count
+ * too, by the times in their names, so that corruption cannot hide an overlap between timelines.
  */
 export function timelineTimeRange({ backups, unreadable, restorePoints }: Timeline): {
   fromMs: number;
@@ -119,7 +122,8 @@ export function timelineTimeRange({ backups, unreadable, restorePoints }: Timeli
 }
 
 /**
- * Returns the timelines that compete for the state at `atMs`, or an empty list if there is no fork.
+ * Returns the timelines whose overlap makes the cluster's state at `atMs` ambiguous, as happens when a clone
+ * runs alongside the original. Returns an empty list if there is no ambiguity.
  *
  * @param timelines - The timelines of one cluster.
  */

@@ -10,13 +10,19 @@ import type { RingRecord } from './ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 
 export const epochsPerSecond = 16;
-/** 1 January 2026, UTC. */
+/** The wall-clock time that corresponds to epoch 0: 1 January 2026, UTC. */
 const clockStartMs = 1_767_225_600_000;
 /** The epoch wrap size: the step by which counting jumps when the clock is behind the epoch counter. */
 export const epochWrapSize = 2 ** 32;
-/** Upper bound of epochs. A snapshot transfer ID is an epoch plus ten bits, so this leaves one spare bit. */
+/**
+ * Upper bound of epoch numbers. It keeps snapshot transfer IDs, which consist of an epoch and ten more bits,
+ * within the safe integer range.
+ */
 export const epochsMax = 2 ** 42;
-/** Tolerated jump in epochs, about 18 hours. It allows for clock skew and for a cluster that was idle. */
+/**
+ * Maximum amount by which a received epoch may exceed the expected value before it is rejected. It
+ * corresponds to about 18 hours, which allows for clock skew and for a cluster that was idle.
+ */
 export const maxEpochJump = 2 ** 20;
 
 /** Converts wall-clock milliseconds to an epoch. Returns 0 if the time is implausible. */

@@ -7,8 +7,8 @@ import { hashBytes } from './hash.js';
 import type { WorkerId } from './ring-record.js';
 
 /**
- * Virtual nodes per worker. This keeps each share near the mean, and the placement's load bound does the
- * rest.
+ * Number of virtual nodes per worker on the consistent hash ring. More points spread the partitions more
+ * evenly.
  */
 const pointsPerWorker = 64;
 

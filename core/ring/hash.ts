@@ -16,7 +16,10 @@ export interface Hash64 {
   readonly low: number;
 }
 
-/** Cached because, in the VM context that tests run in, a global is looked up on every use. */
+/**
+ * Local reference to `Math.imul`, which avoids a slow global lookup on every use in the VM context of the
+ * tests.
+ */
 const { imul } = Math;
 
 const openingBrace = 0x7b;
@@ -53,7 +56,9 @@ export function hasHashTag(beginning: Uint8Array): boolean {
   return opening !== -1 && indexOf(beginning, closingBrace, opening + 1) > opening + 1;
 }
 
-/** For short arrays, a loop is faster than the built-in `indexOf`. */
+/**
+ * Finds a byte in an array with a plain loop, which is faster than the built-in `indexOf` for short arrays.
+ */
 function indexOf(bytes: Uint8Array, byte: number, from: number): number {
   for (let at = from; at < bytes.length; at += 1) if (bytes[at] === byte) return at;
   return -1;

@@ -27,14 +27,17 @@ export interface PlacementMember {
 }
 
 export interface PartitionPlacement {
-  /** A replacement takes the list position of the voter that it replaces. The order has no other meaning. */
+  /**
+   * The workers that host the partition. A new voter takes the list position of the one that it replaces; the
+   * order has no other meaning.
+   */
   readonly voters: readonly WorkerId[];
-  /** One of the voters. */
+  /** The worker that should be the partition's primary. It is one of the voters. */
   readonly primary: WorkerId;
 }
 
 export interface PlacementRequest {
-  /** At least one member, all with distinct IDs. */
+  /** The workers that may host replicas. There must be at least one, and their IDs must be distinct. */
   readonly members: readonly PlacementMember[];
   readonly partitionCount: number;
   readonly replicationFactor: number;
@@ -46,7 +49,10 @@ export interface PlacementRequest {
 const loadBoundTenths = 11;
 /** Raised replica bound, in tenths of the mean, used only if zone separation requires it. */
 const zonesBoundTenths = 20;
-/** Load below which a worker is filled up, in tenths of the mean. Tolerating smaller gaps saves transfers. */
+/**
+ * Load below which a worker receives replicas from others, in tenths of the mean load. Smaller imbalances are
+ * tolerated to avoid data transfers.
+ */
 const loadFloorTenths = 7;
 const roundsMax = 5;
 
@@ -189,8 +195,8 @@ class PlacementPlan {
   }
 
   /**
-   * Moves replicas that share a zone to another zone that now has capacity. It uses no chains, which would
-   * transfer too much data.
+   * Moves replicas that share a zone with another replica of their partition to a zone that has capacity. It
+   * never displaces other replicas to make room, because that would transfer too much data.
    */
   #repairZones(): void {
     const assignment = this.#assignment;

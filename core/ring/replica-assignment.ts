@@ -25,7 +25,10 @@ export interface AssignmentLimits {
   readonly replicasPerZone: number;
 }
 
-/** Which moves of a chain must respect the zone limit: all, all but the replica being placed, or none. */
+/**
+ * Which moves must respect the limit of replicas per zone when other replicas are displaced to make room for
+ * one: all (`strict`), all but the first (`first-free`), or none (`free`).
+ */
 type ZoneRule = 'strict' | 'first-free' | 'free';
 
 interface Search {

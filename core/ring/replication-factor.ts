@@ -4,8 +4,8 @@
  */
 
 /**
- * Lowest safe factor. With two replicas, writes stop if one worker is down. With one, a disk failure loses
- * data.
+ * Lowest replication factor that tolerates the failure of a worker. With two replicas, writes stop if one
+ * worker is down. With one, a disk failure loses data.
  */
 export const safeReplicationFactor = 3;
 

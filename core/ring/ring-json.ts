@@ -143,7 +143,10 @@ function identifier(value: unknown, path: string): string {
   return printable(value, path, 128);
 }
 
-/** Rejects names that every object inherits, since a lookup in `members` would find them. */
+/**
+ * Validates a worker ID. Names that every object inherits, such as `constructor`, are rejected, because IDs
+ * are used as property names.
+ */
 function workerId(value: unknown, path: string): WorkerId {
   const id = identifier(value, path);
   require(!(id in Object.prototype), `${path} is a reserved name`);

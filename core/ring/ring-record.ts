@@ -20,7 +20,7 @@ export interface ReplicaIdentity {
 }
 
 export interface PrimaryIdentity extends ReplicaIdentity {
-  /** Incremented durably at every start of the worker. */
+  /** Number of times that the worker has started with this local store. It is persisted at every start. */
   bootCount: number;
 }
 
@@ -76,7 +76,10 @@ export function commitQuorum(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }
 
-/** Returns the number of promises that intersects every commit quorum: n - `commitQuorum(n)` + 1. */
+/**
+ * Returns the number of voters that must promise a new epoch so that the old primary can no longer commit. It
+ * is the smallest number that overlaps every majority: n - `commitQuorum(n)` + 1.
+ */
 export function fenceQuorum(voterCount: number): number {
   return voterCount - commitQuorum(voterCount) + 1;
 }

@@ -79,11 +79,11 @@ export interface WorkerSnapshot {
   primaries: number;
   replicas: number;
   learners: number;
-  /** Number of its replicas that lag behind their primaries. `lagEntries` is the largest lag. */
+  /** Number of the worker's replicas that lag behind their primaries. `lagEntries` is the largest lag. */
   behind: number;
   lagEntries: number;
   diskFull: boolean;
-  /** Size of its files and free space on its disk, in bytes, or null if unknown. */
+  /** Size of the worker's files and free space on its disk, in bytes, or null if unknown. */
   disk: { used: number; free: number } | null;
   /** Recent rate of acknowledged writes, or null if unknown. */
   writesPerSecond: number | null;

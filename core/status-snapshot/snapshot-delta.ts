@@ -1,6 +1,6 @@
 /**
- * Computes and applies the difference between two cluster snapshots, such that `applied(before,
- * diffSnapshots(before, after))` equals `after`. Latency slots and events may only be added at the end and
+ * Computes and applies the difference between two cluster snapshots, such that `applySnapshotDelta(before,
+ * diffSnapshots(before, after))` equals `after`. Latency samples and events may only be added at the end and
  * dropped from the front.
  */
 import type {

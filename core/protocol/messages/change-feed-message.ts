@@ -26,7 +26,10 @@ export interface ChangesRead {
 export type ChangesOutcome =
   /** `through` is the position up to which all committed entries have now been returned. */
   | { type: 'found'; entries: readonly Entry[]; through: Version }
-  /** The position has been compacted, or has been overwritten by another epoch. */
+  /**
+   * The change feed cannot resume, because the requested log position has been compacted or was reused by
+   * another epoch.
+   */
   | { type: 'gone' }
   | NotApplied;
 

@@ -35,7 +35,7 @@ const partitionsMax = 65_536;
 /** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
 export const maxReportedQuarantines = 64;
 const identity = struct({ id: identifierCodec, storeId: identifierCodec });
-/** The fields that identify one boot of a local store. */
+/** The fields that identify one boot (process start) of a worker's local store. */
 const boot = { storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec };
 
 /** Codec for the ring configuration. */
@@ -70,8 +70,8 @@ export const ringRecordCodec = struct({
 });
 
 /**
- * Requests a promise of `epoch` for these partitions. Rejected if the worker stores a ring newer than
- * `ringVersion`.
+ * Controller request that asks a worker to promise `epoch` for the listed partitions, and so to reject
+ * leaders of lower epochs. The worker refuses if it has a newer ring configuration than `ringVersion`.
  */
 const fence = struct({
   requestId: positionCodec,
@@ -118,7 +118,10 @@ const fetchRing = struct({ requestId: positionCodec });
 /** Requests a full report in the next heartbeat. */
 const reportAll = struct({});
 
-/** The result of the controller's verification of this boot of the local store against its known history. */
+/**
+ * Controller message that tells a worker whether its local store may vote, after checking that its disk was
+ * not rolled back or taken from another cluster.
+ */
 const compared = struct({
   storeId: identifierCodec,
   runId: identifierCodec,
@@ -152,8 +155,8 @@ const remove = struct({
 const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
 
 /**
- * Marks these boots as the latest state of their local stores, overriding any recorded history. Sent after an
- * administrator has confirmed the loss of newer states.
+ * Controller command that makes workers accept the listed boots as the latest state of their local stores,
+ * although later ones were seen. Sent after an administrator has confirmed the loss of those later states.
  */
 const trustBoots = struct({
   stores: list(struct({ id: identifierCodec, ...boot, position: positionCodec }), 1_024),
@@ -242,7 +245,10 @@ const store = struct({
   ...boot,
   /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
   home: identifierCodec,
-  /** The position of the local store. After a disk rollback, it is lower than previously reported. */
+  /**
+   * The write position of the local store. It only increases, so a lower value than previously reported
+   * reveals a disk rollback.
+   */
   position: positionCodec,
   /** The most recent boots, ending with the current one. */
   runs: bootHistoryCodec,
@@ -259,7 +265,10 @@ const store = struct({
   ),
 });
 
-/** The response to a fence: the promises made, and the log state needed for leader selection. */
+/**
+ * A worker's response to a fence request: the epoch that it has promised for each partition, and the log
+ * state needed for leader selection.
+ */
 const fenced = struct({
   requestId: positionCodec,
   epoch: positionCodec,
@@ -272,8 +281,8 @@ const fenced = struct({
     struct({
       partition: u16,
       /**
-       * Differs from `epoch` if a higher epoch was already promised. The fence then failed for this
-       * partition.
+       * The highest epoch that the replica has promised. If it is above the requested epoch, the fence
+       * request failed for this partition.
        */
       promisedEpoch: positionCodec,
       syncedEpoch: positionCodec,
@@ -308,8 +317,8 @@ const leading = struct({
       /** The voters that are synced with the leader, including the leader itself. */
       synced: list(identity, 32),
       /**
-       * Increases with each log segment or snapshot chunk sent. The controller does not fence again while it
-       * increases.
+       * Progress counter that increases with each log segment or snapshot chunk that the leader sends. The
+       * controller extends its timeout while the counter increases.
        */
       progress: positionCodec,
     }),
@@ -346,8 +355,9 @@ const access = struct({
 });
 
 /**
- * The kinds of configuration that the worker rejects. Sent at the start of a stream and on every change, to
- * controllers with the `cfg` capability. It has no reasons, because the controller's status is public.
+ * Worker report that lists the kinds of configuration (such as the access policy) that it has rejected. Sent
+ * on connecting and on every change, to controllers with the `cfg` capability. The reasons are omitted,
+ * because the controller's status is public.
  */
 const configuration = struct({
   storeId: identifierCodec,

@@ -38,7 +38,7 @@ const change = struct({
   created: boolean,
   contentType: shortTextCodec,
   valueBytes: u32,
-  /** Empty unless values were requested. */
+  /** The value of this version. Empty unless values were requested. */
   value: entryBytesCodec,
 });
 /** One version of a key in its history. */
@@ -60,7 +60,7 @@ export type HistoryRequest = Decoded<typeof historyRequestCodec>;
 export const historyResponseCodec = struct({
   /** `gone` means that this replica has compacted the requested part of the log. */
   state: stringEnum(['found', 'gone', 'refused']),
-  /** Latest first. */
+  /** The versions of the key, latest first. */
   changes: list(change, changesMax),
   /** The `throughSeq` for the next page of older changes, or 0 if this replica has none. */
   nextSeq: positionCodec,

@@ -91,8 +91,8 @@ const refusal = struct({
 });
 
 /**
- * Follower or learner to leader: describes the sender's log and requests a sync. The sender has promised
- * `epoch`.
+ * Message in which a follower or learner describes its log to the leader, and asks to be brought in sync. The
+ * sender has already promised `epoch`.
  */
 const report = struct({
   partition: partitionCodec,
@@ -110,9 +110,11 @@ const report = struct({
 });
 
 /**
- * Leader to receiver: one segment of the log after `cutTo`. The receiver buffers the segments. The last one
- * carries `epochStarts` and makes the receiver synced in `epoch`. `snapshotNumber` identifies the staged snapshot
- * that the entries follow, or is 0 if there is none.
+ * Message in which the leader sends one segment of its log to a replica that is being brought in sync.
+ *
+ * The replica buffers the segments. After the last one, which carries `epochStarts`, it replaces its own
+ * entries after `cutTo` with them. `snapshotNumber` identifies the snapshot that the entries follow, or is 0
+ * if there is none.
  */
 const sync = struct({
   partition: partitionCodec,
@@ -127,8 +129,8 @@ const sync = struct({
 
 const releaseLeases = struct({ partition: partitionCodec, epoch: positionCodec });
 /**
- * From a replica that the ring excludes, to the primary: requests a check that the primary has all of its
- * entries.
+ * Message in which a replica that was removed from its partition asks the primary to confirm that it has all
+ * of the replica's entries, before the replica is deleted.
  */
 const leftOut = struct({
   partition: partitionCodec,
@@ -237,8 +239,8 @@ const readReply = struct({
 });
 
 /**
- * The latest boot of the receiver's local store that the sender has recorded. If the receiver's own history
- * is older, its disk is stale.
+ * Message that tells a peer which boot (process start) of its local store the sender last saw. If the peer
+ * has no record of that boot, its disk was rolled back.
  */
 const remembered = struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec });
 /** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
@@ -274,8 +276,8 @@ const ownStore = struct({
   runs: bootHistoryCodec,
 });
 /**
- * The result of verifying the receiver's local store against the sender's records. `distrustReason` describes the
- * mismatch, or is '' if there is none.
+ * Message that tells a peer whether its local store matches what the sender last knew about it.
+ * `distrustReason` describes the sign of a disk rollback, or is '' if there is none.
  */
 const compared = struct({ storeId: identifierCodec, runId: identifierCodec, distrustReason: shortTextCodec });
 

@@ -1,6 +1,6 @@
 /**
- * Range reads. A partition is read in parts, each of which is a consistent read on one replica. A read across
- * partitions merges such parts.
+ * Types and codecs for reading a range of keys. A partition is read in chunks, each of which is a consistent
+ * read on one replica. A read across partitions merges such chunks.
  */
 import {
   consistencyCodec,
@@ -49,14 +49,14 @@ export interface RangeRead {
 }
 
 /**
- * A row of a listing: a key or, if `version` is null, a common prefix that stands for the keys on lower
- * levels.
+ * One row of a key listing. It is either a key or, if `version` is null, a common prefix that represents a
+ * group of keys, like a directory.
  */
 export interface RangeRow {
   key: Uint8Array;
   version: Version | null;
   contentType: string;
-  /** Empty unless values were requested. */
+  /** The key's value. Empty unless values were requested. */
   value: Uint8Array;
 }
 
@@ -72,7 +72,10 @@ export interface RangeChunk {
 
 export type RangeOutcome = ({ type: 'found' } & RangeChunk) | NotApplied;
 
-/** The result of a range read from the table only, without unapplied entries. */
+/**
+ * The result of reading a key range from the on-disk table, which excludes log entries that have not been
+ * applied yet.
+ */
 export interface TableRange extends RangeChunk {
   /** The result reflects exactly the entries up to this position. */
   appliedSeq: number;
@@ -85,8 +88,8 @@ export function resumePositionAfter({ key, version }: RangeRow, isReverse: boole
 }
 
 /**
- * Truncates a part to `limit` rows and `bytesMax` bytes of values. The first row is kept regardless of its
- * size.
+ * Truncates the result of a range read to `limit` rows and `bytesMax` bytes of values. The first row is kept
+ * regardless of its size.
  */
 export function truncateChunk(
   part: RangeChunk,

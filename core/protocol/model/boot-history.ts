@@ -17,9 +17,11 @@ export interface LastKnownBoot {
 }
 
 /**
- * Returns why a local store with the boot history `runs` is a stale version of the one that reported `lastKnown`,
- * or '' if it may be current. The position never decreases within a boot, and each boot starts at the
- * position that the previous one reached.
+ * Checks whether a disk was rolled back, by comparing its boot history `runs` with the state that it last
+ * reported. Returns a description of the mismatch, or '' if there is none.
+ *
+ * On an intact disk, the write position never decreases, and each boot starts at the position that the
+ * previous one reached.
  */
 export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRecord[]): string {
   if (!isRuleEnabled('stale-disk-has-no-vote')) return '';

@@ -46,7 +46,8 @@ export function isDeploymentId(text: string): boolean {
 }
 
 /**
- * Builds a run ID. The random part is shortened if a long home would exceed the maximum length.
+ * Builds a run ID, which identifies one start of a process. The random part is shortened if the ID would
+ * otherwise exceed the maximum length.
  *
  * @param deploymentId - The deployment ID, or '' if there is none.
  */

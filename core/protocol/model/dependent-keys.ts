@@ -21,7 +21,10 @@ export function dependentRecordKey(owner: Uint8Array, key: Uint8Array): Uint8Arr
   return name;
 }
 
-/** Returns the internal key of an owner's dependents marker, which exists as long as it has dependents. */
+/**
+ * Returns the internal key that marks `owner` as having dependent keys, which are deleted together with it.
+ * The marker exists as long as there are any.
+ */
 export function dependentsMarkerKey(owner: Uint8Array): Uint8Array {
   return dependentRecordKey(owner, noKey);
 }
@@ -38,7 +41,7 @@ export function parseDependentKey(name: Uint8Array, owner: Uint8Array): Uint8Arr
   return name.slice(3 + owner.length);
 }
 
-/** The key range of the markers and dependent records of all owners. */
+/** The range of all internal keys that record dependencies between keys. */
 export const allDependentRecordsRange: KeyRange = {
   start: Uint8Array.of(0, byOwner),
   end: Uint8Array.of(0, byOwner + 1),

@@ -29,7 +29,7 @@ export interface ExpiryRecord {
   owner?: string;
 }
 
-/** Returns whether a key is internal. */
+/** Returns whether a key is internal bookkeeping, such as an expiry record, as opposed to user data. */
 export function isInternalKey(key: string): boolean {
   return key.charCodeAt(0) === 0;
 }
@@ -62,8 +62,8 @@ export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
 }
 
 /**
- * An internal key that never exists. A log entry needs at least one change, so an entry whose only purpose is
- * to record the log time deletes this key.
+ * Internal key that is deleted in order to write a log entry that only records the current time. Every log
+ * entry needs at least one change, and deleting this key has no effect because it never exists.
  */
 export const logClockKey = expiryIndexKey(0, new Uint8Array(0));
 

@@ -22,7 +22,10 @@ const scopedPrefix = ' ';
 const hashLength = 22;
 const scopeLength = scopedPrefix.length + hashLength;
 
-/** Returns the scoped record ID of a write that has an idempotency key. */
+/**
+ * Returns the ID of a write's idempotency record. It consists of a hash of the idempotency key and data key,
+ * followed by a hash of the rest of the request.
+ */
 export function scopedRecordId(operation: WriteOperation, hash: HashFunction): string {
   const { idempotencyKey, key, type, precondition, contentType, value } = operation;
   const versions = precondition.versions?.map(({ epoch, seq }) => `${epoch}-${seq}`).join() ?? '*';
@@ -32,7 +35,10 @@ export function scopedRecordId(operation: WriteOperation, hash: HashFunction): s
   return scopedPrefix + scope.slice(0, hashLength) + fingerprint.slice(0, hashLength);
 }
 
-/** Returns whether a record ID is scoped to a data key. */
+/**
+ * Returns whether the ID of an idempotency record is specific to one data key, as opposed to shared by the
+ * whole partition.
+ */
 export function isScopedRecordId(recordId: string): boolean {
   return recordId.startsWith(scopedPrefix);
 }

@@ -17,7 +17,10 @@ import type { RetryPolicy } from './retry-policy.js';
 export interface JobRecord extends Omit<ExpiryRecord, 'owner'> {
   /** Number of deliveries so far, including the current one. */
   attempts: number;
-  /** Null for a delay, for an attempt count, and for a claim made by release 0.2.0. */
+  /**
+   * The parameters of the job's current claim. Null if the job is not claimed, or was claimed through a
+   * worker of release 0.2.0.
+   */
   delivery: Delivery | null;
 }
 
@@ -31,7 +34,7 @@ export interface Delivery {
 /** How long the attempt count of an available job is kept if no consumer claims the job: 14 days. */
 export const attemptsRetentionMs = 14 * 86_400_000;
 
-/** Returns the name under which the attempt count of an available job expires. */
+/** Returns the pseudo-key whose expiry record stores the attempt count of an unclaimed job. */
 export function attemptsExpiryName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(2 + job.length);
   name[1] = 0x61;
@@ -62,7 +65,10 @@ export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): 
   return { ...deadline, owner: fields.join(' ') };
 }
 
-/** Returns whether a claim record is a delay. Release 0.2.0 writes no extra fields for either kind. */
+/**
+ * Returns whether a job's record marks it as delayed, as opposed to claimed by a consumer. Returns false for
+ * records of release 0.2.0, which does not distinguish the two.
+ */
 export function isDelay({ owner: extra }: ExpiryRecord): boolean {
   return extra?.includes(' ') === false;
 }

@@ -26,14 +26,14 @@ export interface Precondition {
 export interface WriteOperation {
   /** For `transaction`, the request is encoded in `value` (see `transaction.ts`). */
   type: 'put' | 'delete' | 'transaction';
-  /** UTF-8, 1 to 1,024 bytes. */
+  /** The key, as 1 to 1,024 bytes of UTF-8. */
   key: Uint8Array;
-  /** Empty for a delete. */
+  /** The value to write. Empty for a delete. */
   value: Uint8Array;
-  /** Printable ASCII, at most 255 characters; '' if the client specified none. */
+  /** The value's content type, as at most 255 printable ASCII characters. '' if the client specified none. */
   contentType: string;
   precondition: Precondition;
-  /** Printable ASCII, at most 255 characters; '' if none. */
+  /** The client's idempotency key, as at most 255 printable ASCII characters. '' if there is none. */
   idempotencyKey: string;
   /** W3C `traceparent` of the calling span, if any. It does not affect the outcome. */
   trace?: string;
@@ -44,9 +44,11 @@ export interface WriteOperation {
   /** True if the partition may contain dependent keys. Checked when a key is deleted or expires. */
   mayHaveDependents?: boolean;
   /**
-   * Makes the reads of a transaction version-only: returned rows have no value or content type, so the log
-   * entry and the idempotency record do not grow with the value. It is not part of the request's fingerprint,
-   * and a primary without the `tx` capability returns the values anyway.
+   * If true, the reads of a transaction return only versions, without values or content types. This keeps the
+   * log entry and the idempotency record small.
+   *
+   * A primary without the `tx` capability returns the values anyway. The flag is ignored when a retry is
+   * compared with the original request.
    */
   headOnly?: boolean;
   /** A capability that the primary needs for this write. The write is never forwarded to one without it. */
@@ -76,7 +78,10 @@ export type WriteOutcome =
       replayed: boolean;
       /** Number of replicas known to have stored the entry durably at the time of the response. */
       acks: number;
-      /** Set only on the primary, and only if timing is enabled. */
+      /**
+       * Timestamps of the write's phases, for tracing. Set only on the primary, and only if timing is
+       * enabled.
+       */
       times?: WriteTimes;
       /** The encoded result of a transaction. On a retry, it is empty if it was too large to store. */
       result?: Uint8Array;

@@ -3,10 +3,16 @@
  * data that is replicated elsewhere, but some may hold the only copy of some data.
  */
 export interface QuarantinedStore {
-  /** The number in its file names. The most recently quarantined local store has the highest number. */
+  /**
+   * The number in the file names of the quarantined store. The most recently quarantined one has the highest
+   * number.
+   */
   number: number;
   bytes: number;
-  /** True if it may hold the only copy of some data. Such a local store is never deleted automatically. */
+  /**
+   * True if the quarantined store may have the only copy of some data, in which case it is never deleted
+   * automatically.
+   */
   isRetained: boolean;
 }
 

@@ -13,7 +13,10 @@ import type { Version } from './operation.js';
 import { hasHashTag } from '../../ring/hash.js';
 
 const seqDigits = 16;
-/** The suffix is optional, because stored and exported queues can contain jobs without it. */
+/**
+ * Matches the end of a job's key: the 16-digit job number and a suffix. The suffix is optional, because
+ * stored and exported queues can contain jobs without it.
+ */
 const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
 /**
  * Maximum length of a queue name, in bytes. It leaves space for the job number and the prefixes of a claim
@@ -40,7 +43,7 @@ export function keyStringToBytes(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** Returns the name under which a job's claim expires. */
+/** Returns the pseudo-key whose expiry record stores a consumer's claim on the job. */
 export function claimExpiryName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(claimed.length + job.length);
   name.set(claimed);
@@ -53,7 +56,9 @@ export function claimKey(job: Uint8Array): Uint8Array {
   return expiryRecordKey(claimExpiryName(job));
 }
 
-/** Returns the job that an expiring name refers to (see `claimExpiryName`), or null if the name is not a claim. */
+/**
+ * Returns the job key from a result of `claimExpiryName`, or null if `name` does not refer to a job claim.
+ */
 export function jobOfClaim(name: Uint8Array): Uint8Array | null {
   return name[0] === claimed[0] && name[1] === claimed[1] ? name.subarray(claimed.length) : null;
 }
@@ -102,7 +107,10 @@ export function claimRecordRange(
   return { start: claimKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : claimKey(end) };
 }
 
-/** Returns whether a claim on `queue` can deliver a key. Longer keys cannot have a claim record. */
+/**
+ * Returns whether `key` is a job that consumers of `queue` can claim. Dead-lettered jobs and keys that are
+ * too long are excluded.
+ */
 export function belongsToQueue(queue: string, key: string): boolean {
   return (
     key.startsWith(queue) &&
@@ -111,7 +119,10 @@ export function belongsToQueue(queue: string, key: string): boolean {
   );
 }
 
-/** Returns `place`, or the end of the queue's dead-letter queue if `place` is inside it. */
+/**
+ * Returns the key at which a scan of a queue continues: `place` itself or, if that lies among the
+ * dead-lettered jobs, the first position after them.
+ */
 export function skipDeadLetters(queue: string, place: string): string {
   const prefix = queue + deadLetterSegment;
   return place.startsWith(prefix) ? `${prefix}\xff` : place;

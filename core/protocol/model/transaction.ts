@@ -171,8 +171,9 @@ export function observedKeys({ conditions, operations, reads }: Transaction): Ui
 }
 
 /**
- * The `numbers` of a `noOwner` result that rejects a transaction because it deletes an owner and observes one
- * of its dependent keys. It is not an outcome of its own, because a 0.2.0 coordinator could not decode that.
+ * Value in the `numbers` of a `noOwner` result which indicates that the transaction was rejected because it
+ * both deletes a key and reads one of its dependent keys. A separate outcome would be clearer, but release
+ * 0.2.0 could not decode it.
  */
 export const observesDependentMarker = 1;
 
@@ -184,8 +185,8 @@ export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Ar
 }
 
 /**
- * Returns whether an operation needs the claim record. A key that the transaction also writes gets a new,
- * unclaimed version.
+ * Returns whether an operation's key may be a claimed job, so that its claim record must be read. A key that
+ * the transaction also writes gets a new, unclaimed version.
  */
 function mayBeClaimed({ type }: TransactionOperation, operations: readonly TransactionOperation[]): boolean {
   return type === 'release' || type === 'defer' || (type === 'expire' && operations.length === 1);

@@ -5,7 +5,7 @@
  */
 
 const arenaBytes = 32 * 1024;
-/** Larger allocations get their own buffer. */
+/** Largest allocation that is served from the arena, in bytes. Larger ones get their own buffer. */
 const allocationBytesMax = arenaBytes / 8;
 /** Alignment of allocations, in bytes. */
 const alignment = 8;

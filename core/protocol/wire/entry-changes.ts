@@ -23,7 +23,10 @@ export interface EntryChange {
 /** Maximum size of a transaction result that is stored for retries, in bytes. */
 export const resultBytesMax = 64 * 1024;
 
-/** An operation changes its key and up to three internal keys. */
+/**
+ * Maximum number of key changes in one log entry. Each operation of a transaction changes its own key and up
+ * to three internal keys.
+ */
 const changesMax = 4 * transactionItemsMax;
 
 const packed = struct({

@@ -70,12 +70,18 @@ export interface EntryContent {
   contentType: string;
   /** The ID of the entry's idempotency record (see `../model/idempotency.ts`); '' if it has none. */
   idempotencyKey: string;
-  /** The `requestDigest` of an unscoped record; otherwise 0. */
+  /**
+   * Checksum of the request (see `requestDigest`), used to recognize a retry. 0 if the idempotency record's
+   * ID already identifies the request.
+   */
   digest: number;
   value: Uint8Array;
 }
 
-/** Returns the checksum by which unscoped idempotency records identify a request. It can be forged. */
+/**
+ * Returns a checksum of a write request, used to tell a retry from a different request with the same
+ * idempotency key. It is not cryptographically secure.
+ */
 export function requestDigest(operation: WriteOperation, checksum: Checksum): number {
   const rest = `${operation.type} ${JSON.stringify(operation.precondition)} ${operation.contentType}`;
   const head = new Uint8Array(operation.key.length + rest.length);

@@ -23,7 +23,10 @@ export const shortTextCodec = ascii(255);
 export const detailTextCodec = ascii(512);
 export const versionCodec = struct({ epoch: positionCodec, seq: positionCodec });
 export const optionalVersionCodec = optional(versionCodec);
-/** `headTransaction` is a transaction with `headOnly`. It requires the `tx` capability. */
+/**
+ * Codec for the kind of a forwarded write. `headTransaction` is a transaction whose reads return no values,
+ * and requires the `tx` capability.
+ */
 export const operationKindCodec = stringEnum(['put', 'delete', 'transaction', 'headTransaction']);
 export const consistencyCodec = stringEnum(['linearizable', 'eventual']);
 export const preconditionCodec = struct({
