@@ -22,10 +22,10 @@ import { quarantineLocalStore, openLocalStore, type LocalStore } from './storage
 import { deleteQuarantinedStore, type QuarantineKind } from './storage/quarantine.js';
 import { DataLossError, ForeignStoreError, DataDirectoryLockedError } from './storage/storage-error.js';
 import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
-import { SharedInbox } from './cluster/peers/peer-inbox.js';
+import { PeerMessageDispatcher } from './cluster/peers/peer-inbox.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
 import type { LocalStoreRestorer } from './backup/restore/store-restorer.js';
-import { traceBackend, traceReplicas } from './telemetry/tracing.js';
+import { withBackendTracing, withReplicaTracing } from './telemetry/tracing.js';
 import { registerStorageMetrics, registerWorkerMetrics } from './telemetry/metrics/worker-collector.js';
 import {
   createStatusProviders,
@@ -43,7 +43,7 @@ import { LoopbackBypass } from '../platform/http/loopback-bypass.js';
 import { SystemClock } from '../platform/time/clock.js';
 import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { checksum } from '../platform/checksum.js';
-import { EndOfTick } from '../platform/time/end-of-tick.js';
+import { EndOfTickScheduler } from '../platform/time/end-of-tick.js';
 import { listenOn } from '../platform/listen.js';
 import { createLogger, createLogCounts } from '../platform/logger.js';
 import { registerProcessMetrics } from '../platform/metrics/process-collector.js';
@@ -119,7 +119,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   prepareDataDirectory(configuration.dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
-  const endOfTick = new EndOfTick();
+  const endOfTick = new EndOfTickScheduler();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
   registerProcessMetrics(metrics, logCounts);
   const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
@@ -179,14 +179,14 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     id,
     limits,
     clock,
-    local: tracer === null ? worker : traceReplicas(worker, tracer, clock),
+    local: tracer === null ? worker : withReplicaTracing(worker, tracer, clock),
     traces: tracer !== null,
     ...createGatewayTransport(peers),
     defer: endOfTick.defer,
     checksum,
   });
   const ticker = createTicker(worker, gateway);
-  const inbox: SharedInbox = new SharedInbox(worker, gateway, () => ticker.wake());
+  const inbox: PeerMessageDispatcher = new PeerMessageDispatcher(worker, gateway, () => ticker.wake());
   const components = { runId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
   await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
 }
@@ -258,7 +258,7 @@ async function serve(
   registerGatewayMetrics(metrics, gateway);
   const api = createApi({
     workerId: id,
-    store: tracer === null ? gateway : traceBackend(gateway, tracer, clock),
+    store: tracer === null ? gateway : withBackendTracing(gateway, tracer, clock),
     statusProviders: createStatusProviders(sources),
     probes: createWorkerProbes(sources),
     limits,
@@ -299,7 +299,7 @@ async function serve(
 async function openStore(
   { clusterId, dataDir }: WorkerConfiguration,
   runId: string,
-  endOfTick: EndOfTick,
+  endOfTick: EndOfTickScheduler,
   onCorruption: (partition: number | null) => void,
 ): Promise<LocalStore> {
   const open = () =>

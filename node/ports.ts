@@ -22,7 +22,7 @@ import type {
 } from '../core/protocol/messages/log-command.js';
 import type { ReadOperation, Row, WriteOperation } from '../core/protocol/model/operation.js';
 import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
-import type { ChangesRead } from '../core/protocol/messages/change-feed-message.js';
+import type { ChangeFeedReadRequest } from '../core/protocol/messages/change-feed-message.js';
 import type { HistoryQuery, HistoryRead, HistoryResult } from '../core/protocol/messages/history.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
 import type { RangeRead, TableRange } from '../core/protocol/messages/range-read.js';
@@ -31,7 +31,7 @@ import type { ReadMode } from '../core/replication/primary/read-lease.js';
 import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './cluster/watch/change.js';
-import type { Positions } from './cluster/watch/cursor.js';
+import type { PartitionLogPositions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
 import type { ReadCallback, WriteCallback } from '../core/replication/state/effect.js';
 import type { ChangesCallback, HistoryReadCallback } from '../core/replication/primary/change-feed-reads.js';
@@ -194,7 +194,7 @@ export interface LocalReplicas {
    * Reads a partition's committed log entries after a given log position. This worker must be the partition's
    * primary.
    */
-  readChanges(partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): void;
+  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangesCallback): void;
   /** Reads committed entries from any replica that still has them. */
   readHistory(partition: number, read: HistoryRead, done: HistoryReadCallback): void;
   /**
@@ -218,7 +218,7 @@ export interface WatchRequest {
   /**
    * The log position of each partition after which the watch starts, or null to deliver only future changes.
    */
-  since: Positions | null;
+  since: PartitionLogPositions | null;
   /**
    * If true, the watch calls `WatchSink.live` without waiting for the primaries to confirm their leadership,
    * which saves a round trip. The caller must then check {@link Watch.isConfirmed} before it tells a client
@@ -249,7 +249,7 @@ export interface Watch {
   /** Resumes the delivery of changes after a `WatchSink` method has paused the watch by returning false. */
   resume(): void;
   /** Returns the position up to which changes have been delivered, for each partition. */
-  positions(): Positions;
+  positions(): PartitionLogPositions;
   /** Returns true if all primaries have confirmed their leadership since the watch started. */
   isConfirmed(): boolean;
   /** Stops the watch. The sink receives no further events. */

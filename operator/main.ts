@@ -30,7 +30,7 @@ import { fetchPublicJson } from './network/fetch-json.js';
 import { StatusPage, type StatusPageOptions } from './status-page/status-page.js';
 import { createStatusServer, type StatusSource } from './status-server.js';
 import { SystemTimers } from './system-timers.js';
-import { EndOfTick } from '../platform/time/end-of-tick.js';
+import { EndOfTickScheduler } from '../platform/time/end-of-tick.js';
 import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { listenOn } from '../platform/listen.js';
 import { createLogger, createLogCounts, type Logger } from '../platform/logger.js';
@@ -101,7 +101,7 @@ function connectWorkers(
 ): TcpWorkerConnections {
   const options: DialerOptions = {
     self: { role: 'controller', ...self, storeId: '', bootCount: 0, pid: process.pid },
-    settings: streamSettings(limits, timers, new EndOfTick(), metrics.traffic),
+    settings: streamSettings(limits, timers, new EndOfTickScheduler(), metrics.traffic),
     connectTimeoutMs: limits.peerConnectTimeoutMs,
     helloTimeoutMs: limits.peerIdleTimeoutMs,
     keys,

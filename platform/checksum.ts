@@ -14,7 +14,7 @@ export function continueChecksum(bytes: Uint8Array, start: number): number {
 }
 
 /** Returns the checksum of `fields` in order, followed by `bytes`. Too slow for hot paths. */
-export function fieldsChecksum(fields: readonly (string | number)[], bytes?: Uint8Array | null): number {
+export function checksumOfFields(fields: readonly (string | number)[], bytes?: Uint8Array | null): number {
   const start = crc32(JSON.stringify(fields));
   return bytes === undefined || bytes === null ? start : continueChecksum(bytes, start);
 }

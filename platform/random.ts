@@ -12,6 +12,6 @@ export function randomId(): string {
  * Returns `base` varied randomly by up to the fraction `spread` (0 to 1), so that retries are not
  * synchronized.
  */
-export function jittered(base: number, spread: number): number {
+export function withJitter(base: number, spread: number): number {
   return base * (1 + (Math.random() * 2 - 1) * spread);
 }

@@ -14,7 +14,7 @@ const isTested = testedReleases.has(process.versions.node.split('.')[0] ?? '');
 const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
-/** Number of reads on all sockets. `EndOfTick` uses it to batch input that arrives in quick succession. */
+/** Number of reads on all sockets. `EndOfTickScheduler` uses it to batch input that arrives in quick succession. */
 export const socketReadCount = { count: 0 };
 
 interface ReadingHandle {

@@ -26,7 +26,7 @@ type Columns = [
 ];
 
 /** Target size of one slice (a group of rows read together), in bytes. The last row may exceed this size. */
-export const sliceBytes = 512 * 1024;
+export const rowSliceBytes = 512 * 1024;
 
 const sliceSql = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
 
@@ -86,7 +86,7 @@ export class BulkRowReader {
     for (const length of this.lengthStatement.iterate(afterId, lastId)) {
       id += 1;
       bytes += length;
-      if (bytes >= sliceBytes) break;
+      if (bytes >= rowSliceBytes) break;
     }
     return id;
   }

@@ -9,7 +9,7 @@ import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/
 import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/target-layout.js';
 import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
-export type PointerKind = keyof typeof pointerFileNames;
+export type LatestPointerKind = keyof typeof pointerFileNames;
 
 const schema = {
   subject: 'The pointer',
@@ -25,10 +25,10 @@ const schema = {
  * @param timeline - The timeline directory within the backup target.
  * @param name - The ID of the backup, or the file name of the restore point.
  */
-export async function writePointer(
+export async function writeLatestPointer(
   target: BackupTarget,
   timeline: string,
-  kind: PointerKind,
+  kind: LatestPointerKind,
   name: string,
 ): Promise<void> {
   try {
@@ -46,7 +46,7 @@ export async function writePointer(
  *
  * @throws {@link TargetError} if the target cannot be read.
  */
-export async function readPointer(target: BackupTarget, file: string): Promise<string | null> {
+export async function readLatestPointer(target: BackupTarget, file: string): Promise<string | null> {
   try {
     return (parseMetadata((await readEntireFile(target, file)).toString(), schema) as { name: string }).name;
   } catch (error) {

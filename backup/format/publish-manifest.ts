@@ -5,7 +5,7 @@
 import { manifestFileName } from '../../core/backup/target-layout.js';
 import { parseManifest } from '../../core/backup/manifest.js';
 import { parentTimelineDirectory } from '../../core/backup/recovery-window.js';
-import { writePointer } from './latest-pointer.js';
+import { writeLatestPointer } from './latest-pointer.js';
 import { putAndVerify, type BackupTarget } from '../targets/target.js';
 
 /** Publishes the manifest. Returns an error message, or '' on success. */
@@ -22,7 +22,8 @@ export async function publishManifest(
     if (mismatch !== undefined)
       return `${mismatch.name} is missing from ${target.description} or has the wrong size.`;
     await putAndVerify(target, `${directory}/${manifestFileName}`, content);
-    if (outcome === 'good') await writePointer(target, parentTimelineDirectory(directory), 'backup', id);
+    if (outcome === 'good')
+      await writeLatestPointer(target, parentTimelineDirectory(directory), 'backup', id);
     return '';
   } catch (error) {
     return `The manifest could not be written: ${(error as Error).message}`;

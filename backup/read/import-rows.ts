@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
-import { isDelay } from '../../core/protocol/model/job-records.js';
+import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
 import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
 import { claimKey } from '../../core/protocol/model/queue.js';
 import { isRuleEnabled } from '../../core/safety-rules.js';
@@ -39,7 +39,8 @@ export function* toImportRows(
   const claimOf = indexExpiryRecords(source, prefix, claimKey);
   const toImportRow = (row: StoredRow): RestoredRow => {
     const claim = claimOf(row);
-    const delayMs = claim !== undefined && isDelay(claim) ? claim.at - source.logTime - elapsedMs : 0;
+    const delayMs =
+      claim !== undefined && isJobDelayRecord(claim) ? claim.at - source.logTime - elapsedMs : 0;
     return delayMs > 0
       ? { ...formatRow(row), notBefore: new Date(wallMs + delayMs).toISOString() }
       : formatRow(row);

@@ -46,7 +46,7 @@ export interface KeyReaderTask {
 }
 
 /** Describes the backup and point in time that were selected as the source of a key restore. */
-export interface SelectedSource {
+export interface SelectedBackupInfo {
   /** The backup ID. */
   id: string;
   clusterId: string;
@@ -113,7 +113,7 @@ export class KeySource {
     return new KeySource(catalog, point, store, task, partitions, wall);
   }
 
-  get found(): SelectedSource {
+  get found(): SelectedBackupInfo {
     const { id, clusterId, mark } = this.store.manifest;
     const instantMs = mark === null ? null : this.store.instantMs;
     const [directory, hasLog] = [this.point.backup.directory, this.point.restorePoint !== null];

@@ -5,7 +5,7 @@ import { InvalidMetadataError, parseManifest, type Manifest } from '../../core/b
 import * as names from '../../core/backup/target-layout.js';
 import { parentTimelineDirectory, type RestorePointFile } from '../../core/backup/recovery-window.js';
 import type { TargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
-import { readPointer } from '../format/latest-pointer.js';
+import { readLatestPointer } from '../format/latest-pointer.js';
 import { sortRestorePoints, parseRestorePointFile } from './restore-points.js';
 import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
@@ -79,7 +79,7 @@ async function followPointers(
     for (const kind of ['backup', 'mark'] as const) {
       const pointer = names.joinTargetPath(timeline, names.pointerFileNames[kind]);
       if (!files.has(names.pointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
-      const name = await readPointer(target, pointer);
+      const name = await readLatestPointer(target, pointer);
       if (name === null) {
         warnings.push(
           `${pointer} is corrupt, so a deletion of the newest ${kind === 'mark' ? 'restore point' : kind} cannot be detected`,

@@ -18,7 +18,7 @@ import { expiredManifestFileName, isBackupId, manifestFileName } from '../../cor
 import {
   isDeletionDue,
   deletionGracePeriodMs,
-  noLogRetention,
+  disabledRecoveryWindowMs,
   planRetention,
   type RetentionPolicy,
 } from '../../core/backup/retention.js';
@@ -53,7 +53,8 @@ export async function pruneBackups(
     const found = await listBackupDirectories(target, `${directory}/backups/`);
     const manifests = found.flatMap(({ manifest }) => (manifest === null ? [] : [manifest]));
     const log = logMs === null ? undefined : await listLogArchive(target, directory, manifests, wallMs);
-    const expired = keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? noLogRetention, log);
+    const expired =
+      keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? disabledRecoveryWindowMs, log);
     if (keep !== null) {
       for (const id of expired) await expireBackup(target, `${directory}/backups/${id}`);
       const others = found.filter(({ id }) => id !== busy && !expired.includes(id));
@@ -61,7 +62,7 @@ export async function pruneBackups(
         await deleteUnreferencedFiles(target, `${directory}/backups/${other.id}`, other, wallMs);
     }
     const kept = manifests.filter(({ id }) => !expired.includes(id));
-    if (log !== undefined) await pruneLogArchive(target, log, kept, logMs ?? noLogRetention);
+    if (log !== undefined) await pruneLogArchive(target, log, kept, logMs ?? disabledRecoveryWindowMs);
     const newestFirst = kept.sort((a, b) => b.begunAtMs - a.begunAtMs).slice(0, maxReportedBackups);
     return {
       ...report,

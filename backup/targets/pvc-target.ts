@@ -11,7 +11,7 @@ import { isSafePath } from '../../core/backup/target-layout.js';
 import { describeTarget, type PvcLocation } from '../../core/backup/target-spec.js';
 import { dial } from '../../platform/stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
-import { KeyFile } from '../../platform/stream/key-file.js';
+import { FileBackedClusterKeys } from '../../platform/stream/key-file.js';
 import { failureKindForStatus } from './pvc-server.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
@@ -30,7 +30,7 @@ const initialBackoffMs = 500;
  */
 export function inheritedClusterKeys(environment: NodeJS.ProcessEnv = process.env): ClusterKeys {
   const file = environment.KVORUM_CLUSTER_KEY_FILE ?? '';
-  if (file !== '') return new KeyFile(file);
+  if (file !== '') return new FileBackedClusterKeys(file);
   throw new TargetError('refused', 'a backup volume requires the cluster key: set KVORUM_CLUSTER_KEY_FILE');
 }
 

@@ -72,7 +72,7 @@ export interface ArchivedRanges {
 }
 
 /** The recovery window length that disables point-in-time recovery. */
-export const noLogRetention = 0;
+export const disabledRecoveryWindowMs = 0;
 
 const periods: readonly RetentionPeriod[] = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'];
 
@@ -97,7 +97,7 @@ export function planRetention(
   backups: readonly RetentionCandidate[],
   policy: RetentionPolicy,
   wallMs: number,
-  logMs = noLogRetention,
+  logMs = disabledRecoveryWindowMs,
   archive: ArchivedRanges = { endMs: wallMs, ranges: [] },
 ): string[] {
   const past = backups.filter(
@@ -113,7 +113,7 @@ export function planRetention(
   const successful = newestFirst.filter(isSuccessful);
   const [latestSuccessful] = successful;
   if (latestSuccessful !== undefined && isRuleEnabled('latest-backup-retained')) kept.add(latestSuccessful);
-  if (logMs !== noLogRetention && isRuleEnabled('base-backup-retained'))
+  if (logMs !== disabledRecoveryWindowMs && isRuleEnabled('base-backup-retained'))
     for (const base of [
       ...basesOfWindow(successful, logMs, archive),
       ...futureBases(successful, logMs, archive),

@@ -18,7 +18,7 @@ import type {
   WriteOperation,
 } from '../protocol/model/operation.js';
 import type { PeerMessage } from '../protocol/messages/peer-message.js';
-import type { ChangesRead } from '../protocol/messages/change-feed-message.js';
+import type { ChangeFeedReadRequest } from '../protocol/messages/change-feed-message.js';
 import type { HistoryRead } from '../protocol/messages/history.js';
 import type { RangeRead, TableRange } from '../protocol/messages/range-read.js';
 import { decodeRing } from '../protocol/wire/ring-codec.js';
@@ -206,7 +206,7 @@ export class ReplicaMachine {
     at: ClockReading,
     partition: number,
     epoch: number,
-    read: ChangesRead,
+    read: ChangeFeedReadRequest,
     done: ChangesCallback,
   ): Effect[] {
     if (!this.begin(at)) return [];

@@ -4,7 +4,7 @@
  * lease renewal times, which all partitions share, and reconciled with the ring every `reviewTicks` ticks.
  */
 import type { ReplicaComponents } from './replica-components.js';
-import { isIdle, type Replica } from './state/replica.js';
+import { isReplicaIdle, type Replica } from './state/replica.js';
 
 const reviewTicks = 20;
 
@@ -72,11 +72,11 @@ export class ReplicaTimers {
   private tickReplicas({ isReview, renewsLeases }: TickScope): void {
     const { replicas } = this.components.context;
     for (const replica of replicas.values()) {
-      if (isReview || !isIdle(replica)) this.tickReplica(replica, isReview);
+      if (isReview || !isReplicaIdle(replica)) this.tickReplica(replica, isReview);
     }
     let isActive = false;
     for (const replica of replicas.values()) {
-      const idle = isIdle(replica);
+      const idle = isReplicaIdle(replica);
       if (!idle) isActive = true;
       if (replica.leader !== null && !replica.stalled && (renewsLeases || !idle)) {
         this.components.logSender.tick(replica, replica.leader);

@@ -19,7 +19,7 @@ const bucketsPerOctave = 4;
 export const bucketCount = 74;
 
 /** The counts of one worker for one time slot. */
-export interface SlotCounts {
+export interface LatencySlotCounts {
   /** The slot number: wall clock time divided by `slotMs`. */
   slot: number;
   /** Number of requests of any kind that failed with a 5xx status, such as no quorum or unknown outcome. */
@@ -59,9 +59,9 @@ export class LatencyHistory {
   }
 
   /** Returns the counts of the retained slots from number `since` onward, in order. */
-  from(since: number, wallMs: number): SlotCounts[] {
+  from(since: number, wallMs: number): LatencySlotCounts[] {
     const newest = timeSlotAt(wallMs);
-    const slots: SlotCounts[] = [];
+    const slots: LatencySlotCounts[] = [];
     for (let slot = Math.max(since, newest - slotsMax + 1); slot <= newest; slot += 1) {
       const row = slot % slotsMax;
       if (this.slots[row] !== slot) continue;
@@ -85,7 +85,7 @@ export class LatencyHistory {
 }
 
 /** Merges the counts of several workers for one slot, and computes the quantiles. */
-export function mergeLatencySlots(slot: number, parts: readonly SlotCounts[]): LatencySlot {
+export function mergeLatencySlots(slot: number, parts: readonly LatencySlotCounts[]): LatencySlot {
   const totals = new Float64Array(bucketCount);
   let failed = 0;
   let writes = 0;

@@ -1,12 +1,12 @@
 /** Entry point of every child process that `supervisor.ts` starts. It loads only the code for its `--role`. */
 import { parseArgs } from 'node:util';
-import type { ChildRole } from './supervisor.js';
+import type { ChildProcessRole } from './supervisor.js';
 
 interface RoleModule {
   createHandler(send: (message: object) => void): (message: never) => Promise<void>;
 }
 
-const roleModules: Record<ChildRole, () => Promise<RoleModule>> = {
+const roleModules: Record<ChildProcessRole, () => Promise<RoleModule>> = {
   backup: () => import('./snapshot/backup-writer.js'),
   'log-archive': () => import('./log/log-archiver.js'),
   'key-reader': () => import('./restore/key-reader-child.js'),
@@ -18,7 +18,7 @@ function send(message: object): void {
 }
 
 const { role } = parseArgs({ options: { role: { type: 'string' } } }).values;
-const handler = roleModules[role as ChildRole]().then((module) => module.createHandler(send));
+const handler = roleModules[role as ChildProcessRole]().then((module) => module.createHandler(send));
 
 // Messages that arrive while the module is loading are handled afterwards, in order.
 process.on('message', (message) => {

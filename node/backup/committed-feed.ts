@@ -5,19 +5,19 @@
  */
 import type { Entry } from '../../core/protocol/wire/entry.js';
 import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/messages/history.js';
-import { retainAfter } from '../../core/replication/state/archive-cursors.js';
+import { retainLogAfterCursor } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
-import { packGroups } from '../storage/entry-batch.js';
+import { packEntryGroups } from '../storage/entry-batch.js';
 
 /** The methods of the worker that are needed to read committed log entries for a backup. */
-export interface FeedReplicas {
+export interface CommittedEntrySource {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
   readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
 }
 
-export interface FeedOptions {
-  replicas: FeedReplicas;
+export interface CommittedFeedOptions {
+  replicas: CommittedEntrySource;
   send: (packed: Uint8Array) => void;
   /**
    * Called when the next entry of a partition is no longer in the log.
@@ -69,7 +69,7 @@ export class CommittedFeed {
   private pendingBytes = 0;
   private readsInFlight = 0;
 
-  constructor(private readonly options: FeedOptions) {}
+  constructor(private readonly options: CommittedFeedOptions) {}
 
   follow(partition: number, afterSeq: number): void {
     this.unfollow(partition);
@@ -110,7 +110,7 @@ export class CommittedFeed {
       const { partition, log } = replica;
       const followed = this.followed.get(partition);
       if (followed === undefined) continue;
-      followed.release ??= retainAfter(replica, followed);
+      followed.release ??= retainLogAfterCursor(replica, followed);
       if (followed.isReading || log.durableCommitSeq <= followed.readSeq) continue;
       this.isBehind ||= this.inFlightBytes + this.pendingBytes >= maxInFlightBytes;
       if (!this.isBehind) this.read(partition, followed, log.durableCommitSeq);
@@ -158,7 +158,7 @@ export class CommittedFeed {
     this.pending = [];
     this.pendingBytes = 0;
     if (current.length === 0) return;
-    const packed = new Uint8Array(packGroups(current));
+    const packed = new Uint8Array(packEntryGroups(current));
     this.inFlightBytes += packed.length;
     this.options.send(packed);
   }

@@ -18,7 +18,7 @@ const compression = { level: 1 };
 const compress = promisify(gzip);
 
 /** A complete, compressed data file that is ready for upload. */
-export interface SealedFile extends Omit<BackupFile, 'name' | 'sha256' | 'bytes'> {
+export interface CompressedBackupFile extends Omit<BackupFile, 'name' | 'sha256' | 'bytes'> {
   content: Uint8Array;
 }
 
@@ -74,7 +74,7 @@ export class DataFileBuilder {
    *
    * @throws StorageError if the file is corrupt, for example because of faulty memory.
    */
-  async seal(metadata: Pick<BackupFile, 'partitions' | 'seq'>): Promise<SealedFile> {
+  async seal(metadata: Pick<BackupFile, 'partitions' | 'seq'>): Promise<CompressedBackupFile> {
     const { database, kind, rows, schemaName } = this;
     database.exec('COMMIT');
     const state = database.pragma(`${schemaName}.integrity_check`, { simple: true });

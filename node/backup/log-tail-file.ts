@@ -5,7 +5,7 @@
  */
 import { entryChanges, entryResult } from '../../core/protocol/wire/entry-changes.js';
 import { entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
-import { DataFileBuilder, type SealedFile } from './data-file-builder.js';
+import { DataFileBuilder, type CompressedBackupFile } from './data-file-builder.js';
 
 interface Range {
   after: number;
@@ -75,7 +75,7 @@ export class TailFile {
     this.file.countBytes(idempotencyKey.length + (result?.length ?? 0));
   }
 
-  seal(): Promise<SealedFile> {
+  seal(): Promise<CompressedBackupFile> {
     const insert = this.file.database.prepare('INSERT INTO ranges VALUES (?, ?, ?)');
     for (const [partition, ranges] of this.ranges)
       for (const { after, through } of ranges) insert.run(partition, after, through);

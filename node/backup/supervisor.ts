@@ -21,7 +21,7 @@ export type StartChild<ToChild, FromChild> = (
   onExit: (reason: string) => void,
 ) => Child<ToChild>;
 
-export type ChildRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
+export type ChildProcessRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
 
 interface RoleSettings {
   execArgv: string[];
@@ -31,7 +31,7 @@ interface RoleSettings {
 
 const smallHeap = ['--max-semi-space-size=4', '--max-old-space-size=128'];
 
-const roleSettings: Record<ChildRole, RoleSettings> = {
+const roleSettings: Record<ChildProcessRole, RoleSettings> = {
   backup: { execArgv: smallHeap, isLowPriority: true, stopSignal: 'SIGKILL' },
   // Restore points wait for this process, so it must not starve on a busy host.
   'log-archive': { execArgv: smallHeap, isLowPriority: false, stopSignal: 'SIGKILL' },
@@ -47,7 +47,7 @@ const roleSettings: Record<ChildRole, RoleSettings> = {
  * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
  */
 export function startChild(
-  role: ChildRole,
+  role: ChildProcessRole,
   onMessage: (message: unknown) => void,
   onExit: (reason: string) => void,
 ): Child<object> {
@@ -81,7 +81,7 @@ export function startChild(
 }
 
 /** Returns a {@link StartChild} for a role whose child process sends messages of type `FromChild`. */
-export function childStarter<FromChild>(role: ChildRole): StartChild<object, FromChild> {
+export function createChildProcessStarter<FromChild>(role: ChildProcessRole): StartChild<object, FromChild> {
   return (onMessage, onExit) => startChild(role, (message) => onMessage(message as FromChild), onExit);
 }
 

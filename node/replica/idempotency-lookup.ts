@@ -24,12 +24,12 @@ function sha256(text: string, bytes: Uint8Array = noBytes): string {
  * Returns the ID under which a write's result is stored for deduplication. The write must have an idempotency
  * key, from which the ID is derived.
  */
-export function recordIdOf(operation: WriteOperation): string {
+export function idempotencyRecordIdOf(operation: WriteOperation): string {
   return scopedRecordId(operation, sha256);
 }
 
 /**
- * Looks up the stored result of an earlier attempt of this write. It tries the ID from `recordIdOf` first,
+ * Looks up the stored result of an earlier attempt of this write. It tries the ID from `idempotencyRecordIdOf` first,
  * and then the plain idempotency key.
  *
  * @returns Null if the write has no idempotency key.
@@ -40,7 +40,7 @@ export function lookUpIdempotency(
   operation: WriteOperation,
 ): IdempotencyLookup | null {
   if (operation.idempotencyKey === '') return null;
-  const recordId = recordIdOf(operation);
+  const recordId = idempotencyRecordIdOf(operation);
   const reply =
     table.getIdempotencyRecord(partition, recordId) ??
     table.getIdempotencyRecord(partition, operation.idempotencyKey);

@@ -19,7 +19,7 @@ const reservedBytesMax = 16 * 1024 * 1024;
  */
 const stalledMs = 2_000;
 
-export class ValueBudget {
+export class TransactionMemoryBudget {
   private readonly partitions = new Map<number, { bytes: number; progressAt: number }>();
 
   /**

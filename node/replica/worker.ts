@@ -7,7 +7,7 @@ import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messa
 import type { PeerBoot } from '../../core/protocol/messages/log-command.js';
 import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
-import type { ChangesRead } from '../../core/protocol/messages/change-feed-message.js';
+import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
 import type { HistoryRead } from '../../core/protocol/messages/history.js';
 import type { RangeRead } from '../../core/protocol/messages/range-read.js';
 import { quarantineTotals, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
@@ -29,7 +29,7 @@ import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerInbox, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
-import { ValueBudget } from './value-budget.js';
+import { TransactionMemoryBudget } from './value-budget.js';
 import type {
   ChangesCallback,
   HistoryReadCallback,
@@ -59,7 +59,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
   private readonly effects: EffectRunner;
   private readonly lookup: KeyLookup;
   private readonly largeReads: EventLoopBudget;
-  private readonly transactionValues: ValueBudget;
+  private readonly transactionValues: TransactionMemoryBudget;
   private readonly controllers: ControllerRelay;
   private readonly checkpoints: CheckpointScheduler;
   private ringVersion = 0;
@@ -79,7 +79,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     });
     this.lookup = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
     this.largeReads = new EventLoopBudget(largeBytesPerIteration, options.defer);
-    this.transactionValues = new ValueBudget(options.clock, options.defer);
+    this.transactionValues = new TransactionMemoryBudget(options.clock, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
     this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.readClocks(), positions));
@@ -260,7 +260,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.readRange(this.readClocks(), partition, epoch, read, table, done));
   }
 
-  readChanges(partition: number, epoch: number, read: ChangesRead, done: ChangesCallback): void {
+  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangesCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readChanges(this.readClocks(), partition, epoch, read, done));
   }

@@ -20,10 +20,10 @@ import {
 import { TransactionEndpoint } from './routes/transaction-endpoint.js';
 import { keyOperations } from './openapi/key-operations.js';
 import { claimOperations, redriveOperations } from './openapi/queues.js';
-import { pathKey, queryKey } from './openapi/components.js';
+import { keyPathParameter, keyQueryParameter } from './openapi/components.js';
 import { bodyTooLargeError, type Endpoint } from './endpoint.js';
 import type { RequestHead } from './server/request-head.js';
-import type { SplitTarget } from './key-path.js';
+import type { PathAndQuery } from './key-path.js';
 import { HistoryEndpoint } from './routes/history-endpoint.js';
 import { ExportEndpoint } from './routes/export-endpoint.js';
 import { ListEndpoint } from './routes/list-endpoint.js';
@@ -79,8 +79,8 @@ export const dataRoutes: readonly DataRoute[] = [
     pathItem: historyOperations,
     endpoint: ({ service }) => new HistoryEndpoint(service),
   },
-  { path: '/v1/kv', pathItem: keyOperations(queryKey, ''), endpoint: keys },
-  { path: '/v1/kv/{key}', pathItem: keyOperations(pathKey, 'ByPath'), endpoint: keys },
+  { path: '/v1/kv', pathItem: keyOperations(keyQueryParameter, ''), endpoint: keys },
+  { path: '/v1/kv/{key}', pathItem: keyOperations(keyPathParameter, 'ByPath'), endpoint: keys },
 ];
 
 export class ServedRoute {
@@ -99,7 +99,7 @@ export class ServedRoute {
   }
 
   /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
-  accept(head: RequestHead, target: SplitTarget): ApiRequest {
+  accept(head: RequestHead, target: PathAndQuery): ApiRequest {
     if (!this.methods.includes(head.method))
       throw new KvorumError(
         'method-not-allowed',

@@ -4,9 +4,9 @@ import type { HttpResponse } from '../../platform/http/response.js';
 import type { Caller } from '../service/operation.js';
 import type { ApiRequest } from './request-types.js';
 import type { RequestHead } from './server/request-head.js';
-import type { SplitTarget } from './key-path.js';
+import type { PathAndQuery } from './key-path.js';
 
-export type Respond = (response: HttpResponse) => void;
+export type RespondCallback = (response: HttpResponse) => void;
 
 /** Parses the requests of one route and formats their responses. */
 export interface Endpoint<Request extends ApiRequest = ApiRequest> {
@@ -21,14 +21,14 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
    */
   bodyTooLarge?(): KvorumError;
   /** Parses the request head. Throws `KvorumError` if the request can be rejected before its body is read. */
-  accept(head: RequestHead, target: SplitTarget): Request;
+  accept(head: RequestHead, target: PathAndQuery): Request;
   /**
    * Completes the parsed request from its body, for endpoints whose body contains the keys. The returned
    * request is authorized again. Throws `KvorumError` if the body is invalid.
    */
   complete?(request: Request, body: Uint8Array): Request;
   /** Performs the request and calls `respond` exactly once. `body` must not change afterwards. */
-  perform(request: Request, caller: Caller, respond: Respond, body: Uint8Array): void;
+  perform(request: Request, caller: Caller, respond: RespondCallback, body: Uint8Array): void;
 }
 
 /** Returns the error for a body that exceeds the endpoint's `bodyBytesMax`. */

@@ -16,7 +16,7 @@ const listItem = /\s*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*)?(?:,|$)/y;
  * Parses an If-Match or If-None-Match header. If-Match uses strong comparison, so weak tags never match.
  * If-None-Match uses weak comparison, so `W/` is ignored. Throws `malformed-header`.
  */
-export function parseTagCondition(name: 'If-Match' | 'If-None-Match', value: string): VersionList {
+export function parseEntityTagCondition(name: 'If-Match' | 'If-None-Match', value: string): VersionList {
   if (value.trim() === '*') return { versions: null };
   const versions: Version[] = [];
   let tags = 0;
@@ -40,11 +40,11 @@ function malformed(name: string, reason: string): KvorumError {
 }
 
 /** Returns the precondition of a write. Throws `malformed-header` if both headers are present. */
-export function writePrecondition(ifMatch: string | null, ifNoneMatch: string | null): Precondition {
+export function parseWritePrecondition(ifMatch: string | null, ifNoneMatch: string | null): Precondition {
   if (ifMatch !== null && ifNoneMatch !== null)
     throw new KvorumError('malformed-header', 'If-Match and If-None-Match cannot be combined on a write');
-  if (ifMatch !== null) return { type: 'ifMatch', ...parseTagCondition('If-Match', ifMatch) };
+  if (ifMatch !== null) return { type: 'ifMatch', ...parseEntityTagCondition('If-Match', ifMatch) };
   if (ifNoneMatch !== null)
-    return { type: 'ifNoneMatch', ...parseTagCondition('If-None-Match', ifNoneMatch) };
+    return { type: 'ifNoneMatch', ...parseEntityTagCondition('If-None-Match', ifNoneMatch) };
   return unconditional;
 }

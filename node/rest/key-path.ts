@@ -15,7 +15,7 @@ export const kvPrefix = '/v1/kv/';
 
 const noParameters: ReadonlyMap<string, string> = new Map();
 
-export interface SplitTarget {
+export interface PathAndQuery {
   /** The percent-encoded path. Starts with `/`, or is `*`. */
   path: string;
   /** The percent-encoded query without `?`, or an empty string. */
@@ -23,7 +23,7 @@ export interface SplitTarget {
 }
 
 /** Splits a target into path and query. Also accepts the absolute form (RFC 9112 section 3.2.2). */
-export function splitTarget(target: string): SplitTarget {
+export function splitRequestTarget(target: string): PathAndQuery {
   let start = 0;
   if (target.charCodeAt(0) !== 0x2f) {
     const match = /^https?:\/\/[^/?#]*/i.exec(target);

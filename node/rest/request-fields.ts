@@ -21,7 +21,7 @@ export function checkIdempotencyKey(idempotencyKey: string | null, lengthMax = 2
  * Throws `malformed-header` if the request has a conditional header. Used for writes that do not support
  * conditions, so that the header is not silently ignored.
  */
-export function rejectConditions({
+export function rejectConditionalHeaders({
   ifMatch,
   ifNoneMatch,
 }: Pick<RequestHead, 'ifMatch' | 'ifNoneMatch'>): void {

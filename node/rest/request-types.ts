@@ -4,7 +4,7 @@
  */
 import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
-import type { RowRequest } from '../service/import/import-file.js';
+import type { RowRequest } from '../service/import/file-importer.js';
 
 /** An import request. It references no key itself, so each row is authorized as a separate request. */
 export type ImportRequest = { type: 'import' } | RowRequest;

@@ -1,6 +1,6 @@
 /** The registry of operations. Each key is the `type` of the operation's command. */
 import type { RequiredPermission } from '../../core/access/permissions.js';
-import type { Operation, Tagged } from './operation.js';
+import type { Operation, HasTypeField } from './operation.js';
 import { enqueue } from './operations/enqueue.js';
 import { batch } from './operations/batch.js';
 import { claim } from './operations/claim.js';
@@ -42,7 +42,8 @@ type Operations = typeof operations;
 export type Command = Parameters<Operations[keyof Operations]['run']>[0];
 
 /** The result type of a command. */
-export type ResultOf<C extends Command> = Parameters<Parameters<Operations[C['type']]['run']>[3]>[0] & Tagged;
+export type ResultOf<C extends Command> = Parameters<Parameters<Operations[C['type']]['run']>[3]>[0] &
+  HasTypeField;
 
 /** Returns the operation that implements a command. */
 export function operationFor<C extends Command>(command: C): Operation<C, ResultOf<C>> {

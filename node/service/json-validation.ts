@@ -5,7 +5,7 @@ import { malformedBody } from './json-fields.js';
 const shownLength = 60;
 
 /** Quotes a name from the input for an error message, and shortens it if it is long. */
-export function quoted(name: string): string {
+export function quoteFieldName(name: string): string {
   return JSON.stringify(name.length > shownLength ? `${name.slice(0, shownLength)}...` : name);
 }
 
@@ -13,7 +13,7 @@ export function quoted(name: string): string {
 function describeIssue(issue: z.core.$ZodRawIssue): string {
   if (issue.code === 'unrecognized_keys') {
     const allowed = Object.keys((issue.inst as z.ZodObject).shape).join(', ');
-    return `unknown field ${quoted(issue.keys[0] ?? '')}; allowed fields are ${allowed}`;
+    return `unknown field ${quoteFieldName(issue.keys[0] ?? '')}; allowed fields are ${allowed}`;
   }
   if (issue.input === undefined) return 'is required';
   return issue.code === 'invalid_type' ? `must be a JSON ${issue.expected}` : 'is invalid';
@@ -79,7 +79,7 @@ interface FieldRules<Field> {
  * Returns the schema of an object that rejects unknown fields. `rules` constrain combinations of fields; they
  * are enforced and also appear in the OpenAPI specification.
  */
-export function strictRow<Shape extends z.ZodRawShape>(
+export function strictObjectSchema<Shape extends z.ZodRawShape>(
   shape: Shape,
   { exactlyOne, atMostOne = [], documented = [] }: FieldRules<keyof Shape & string> = {},
 ) {

@@ -11,8 +11,8 @@ import type { LatencyHistory } from '../../core/status-snapshot/latency-history.
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import { ClaimWaiters } from './claim-waiters.js';
 import { operationFor, type Command, type ResultOf } from './commands.js';
-import { ImportFile, type ImportSettings } from './import/import-file.js';
-import type { Caller, Operation, OperationContext, Tagged } from './operation.js';
+import { FileImporter, type ImportSettings } from './import/file-importer.js';
+import type { Caller, Operation, OperationContext, HasTypeField } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
 import { resolveWatch, type WatchCommand, type WatchScope } from './watch/watch-command.js';
@@ -23,17 +23,17 @@ export interface Authorizer {
   /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
-  check(caller: Caller, request: Tagged): void;
+  check(caller: Caller, request: HasTypeField): void;
   /** Returns whether a caller that passed {@link check} also has `permission`. A denial is not audited. */
   permits(caller: Caller, permission: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
   /** Counts the request body against the caller's rate limit, immediately before the request is executed. */
-  start(caller: Caller, request: Tagged, bodyBytes: number): void;
+  start(caller: Caller, request: HasTypeField, bodyBytes: number): void;
   /**
    * Writes the audit record of a completed request, and counts its response against the caller's rate limit.
    */
-  complete(caller: Caller, request: Tagged, status: number | undefined, responseBytes: number): void;
+  complete(caller: Caller, request: HasTypeField, status: number | undefined, responseBytes: number): void;
 }
 
 export interface ServiceMetrics {
@@ -65,7 +65,7 @@ export interface KvServiceOptions {
 }
 
 /** An operation's result, with the time that a blocking request spent waiting for a change, if any. */
-type Measurable = Tagged & { waitedMs?: number };
+type Measurable = HasTypeField & { waitedMs?: number };
 
 export class KvService {
   private readonly context: OperationContext;
@@ -99,7 +99,7 @@ export class KvService {
    *
    * @throws KvorumError if the request is rejected.
    */
-  authorize(caller: Caller, request: Tagged): void {
+  authorize(caller: Caller, request: HasTypeField): void {
     const { authorizer } = this;
     authorizer?.check(caller, request);
     if (caller.authorized === null) authorizer?.admit(caller);
@@ -164,7 +164,7 @@ export class KvService {
    *
    * @throws KvorumError if the request is rejected.
    */
-  begin(caller: Caller, request: Tagged): void {
+  begin(caller: Caller, request: HasTypeField): void {
     if (caller.authorized !== request) this.authorize(caller, request);
     this.authorizer?.start(caller, request, caller.bodyBytes);
   }
@@ -173,7 +173,7 @@ export class KvService {
    * Writes the audit record of an authorized request and counts its response against the rate limit, even if
    * the client has disconnected.
    */
-  record(caller: Caller, request: Tagged, { status, body }: FormattedResponse): void {
+  record(caller: Caller, request: HasTypeField, { status, body }: FormattedResponse): void {
     this.authorizer?.complete(caller, request, status, body.length);
   }
 
@@ -181,7 +181,7 @@ export class KvService {
    * Creates an import for a caller that has already been authenticated and rate-limited. Each row is
    * authorized, audited, traced and measured separately.
    */
-  createImport(caller: Caller, settings: ImportSettings): ImportFile {
+  createImport(caller: Caller, settings: ImportSettings): FileImporter {
     const { store, clock, limits } = this.options;
     const write: KvBackend['write'] = (operation, done) => {
       const startedAt = clock.now();
@@ -190,7 +190,7 @@ export class KvService {
         done(outcome);
       });
     };
-    return new ImportFile({
+    return new FileImporter({
       ...{ ...settings, clock, limits },
       store: { write, read: (operation, done) => store.read(operation, done) },
       authorize: (row) => this.authorizer?.check(caller, row),
@@ -204,7 +204,7 @@ export class KvService {
   }
 
   private measure(
-    { access }: Pick<Operation<never, Tagged>, 'access'>,
+    { access }: Pick<Operation<never, HasTypeField>, 'access'>,
     result: Measurable,
     tookMs: number,
   ): void {

@@ -12,7 +12,7 @@ import { Buffer } from 'node:buffer';
 import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
-import { isDelay } from '../../core/protocol/model/job-records.js';
+import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
 import { positionAfterKey, type KeyRange } from '../../core/protocol/model/key-range.js';
 import type { NotApplied, Version } from '../../core/protocol/model/operation.js';
 import { keyStringToBytes, claimKey } from '../../core/protocol/model/queue.js';
@@ -34,16 +34,16 @@ import {
 } from './store-operations.js';
 
 /** A listed key with its remaining TTL or its owner key. A key that never expires has neither. */
-export interface ExpiringRow extends RangeRow {
+export interface RowWithExpiry extends RangeRow {
   /** The remaining TTL in milliseconds. */
   remainingMs?: number;
   /** The owner key, whose deletion or expiry also deletes this key. */
   owner?: Uint8Array;
 }
 
-export interface ExpiringPage {
+export interface PageWithExpiry {
   type: 'found';
-  rows: ExpiringRow[];
+  rows: RowWithExpiry[];
   /** The key after which the next page starts; null on the last page. It may no longer exist. */
   after: Uint8Array | null;
 }
@@ -79,7 +79,7 @@ export function lastKeyOf({ rows, next }: RangeChunk): Uint8Array | null {
 export async function listWithExpiry(
   store: PageReader,
   query: RangeQuery,
-): Promise<ExpiringPage | NotApplied> {
+): Promise<PageWithExpiry | NotApplied> {
   try {
     return await readPage(store, query);
   } catch (error) {
@@ -88,14 +88,14 @@ export async function listWithExpiry(
   }
 }
 
-async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringPage> {
+async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithExpiry> {
   const page = await list(store, query);
   const listed = page.rows;
   const deadlines = await readDeadlines(store, query, listed, expiryRecordKey);
   const unmatched = listed.filter((row) => !deadlines.has(versionedName(row)));
   const changed = isRuleEnabled('expiry-matches-version') ? await findChanged(store, query, unmatched) : [];
-  const current = new Map<RangeRow, ExpiringRow | null>(changed.map((row) => [row, null]));
-  const rows: ExpiringRow[] = [];
+  const current = new Map<RangeRow, RowWithExpiry | null>(changed.map((row) => [row, null]));
+  const rows: RowWithExpiry[] = [];
   let [bytes, reread] = [0, 0];
   for (const [index, row] of listed.entries()) {
     // Values may have grown since they were listed.
@@ -117,7 +117,7 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<ExpiringP
  * Returns `row` with the remaining TTL or the owner key from its expiry record. `deadline.at` must be the
  * remaining time, not an absolute time.
  */
-function withDeadline(row: RangeRow, deadline: ExpiryRecord | undefined): ExpiringRow {
+function withDeadline(row: RangeRow, deadline: ExpiryRecord | undefined): RowWithExpiry {
   if (deadline === undefined) return row;
   const { owner, at } = deadline;
   return owner === undefined ? { ...row, remainingMs: at } : { ...row, owner: keyStringToBytes(owner) };
@@ -140,7 +140,7 @@ function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array
  *
  * @throws {@link ReadFailure}
  */
-export async function readDelays(
+export async function readJobDelays(
   store: PageReader,
   query: RangeQuery,
   rows: readonly RangeRow[],
@@ -150,7 +150,7 @@ export async function readDelays(
   const delays = new Map<RangeRow, number>();
   for (const job of jobs) {
     const record = records.get(versionedName(job));
-    if (record !== undefined && isDelay(record)) delays.set(job, record.at);
+    if (record !== undefined && isJobDelayRecord(record)) delays.set(job, record.at);
   }
   return delays;
 }
@@ -203,7 +203,7 @@ function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['w
 }
 
 /** Reads a key and its expiry in one transaction. Returns null if the key is absent. */
-async function readAtomically(store: PageReader, key: Uint8Array): Promise<ExpiringRow | null> {
+async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWithExpiry | null> {
   const internal = expiryRecordKey(key);
   const reads = internal.length > keyBytesUpperBound ? [key] : [key, internal];
   const { rows, numbers } = await readTransaction(store, {

@@ -7,7 +7,7 @@ import type { ClaimWaiters } from './claim-waiters.js';
 import type { WriteCallback } from '../../core/replication/state/effect.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
-export interface Tagged {
+export interface HasTypeField {
   readonly type: string;
 }
 
@@ -27,7 +27,7 @@ export interface Caller {
   /** True once the client has disconnected. */
   readonly isGone: boolean;
   /** The request that was last authorized. Initially null; only the service sets it. */
-  authorized: Tagged | null;
+  authorized: HasTypeField | null;
   /** Registers a callback that ends a waiting request if the client loses its permissions. */
   onRevoked(end: () => void): void;
 }
@@ -48,7 +48,7 @@ export interface OperationContext {
    * Runs a sub-command, such as one item of a batch, and records its metrics. The enclosing command must
    * already be validated and authorized.
    */
-  run<Command, Result extends Tagged>(
+  run<Command, Result extends HasTypeField>(
     operation: Operation<Command, Result>,
     command: Command,
     caller: Caller,
@@ -57,7 +57,7 @@ export interface OperationContext {
 }
 
 /** The implementation of one type of command. */
-export interface Operation<Command, Result extends Tagged> {
+export interface Operation<Command, Result extends HasTypeField> {
   /** Whether failures of this operation are counted as read failures or write failures in the metrics. */
   readonly access: 'read' | 'write';
   /** Excludes the operation from the latency metrics, because its duration depends on the amount of data. */

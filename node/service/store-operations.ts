@@ -17,7 +17,7 @@ import {
   maxRequestOverheadBytes,
   decodeTransactionResult,
   encodeTransaction,
-  observesDependentMarker,
+  readsDeletedDependentCode,
   type Transaction,
   type TransactionOperation,
   type TransactionResult,
@@ -82,11 +82,11 @@ export function toStoreOperation(
   const { value, contentType, expiry } = write;
   if (expiry === null && write.notBeforeMs === undefined)
     return { type, key, value, contentType, precondition, idempotencyKey };
-  return keyTransaction(key, precondition, operationsOfPut(write, wallMs), idempotencyKey, limits);
+  return singleKeyTransaction(key, precondition, operationsOfPut(write, wallMs), idempotencyKey, limits);
 }
 
 /** Returns a transaction on one key whose result contains the key's previous version, but not its value. */
-export function keyTransaction(
+export function singleKeyTransaction(
   key: Uint8Array,
   condition: Condition,
   operations: TransactionOperation[],
@@ -229,7 +229,7 @@ const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notN
 export function toEvaluation(outcome: WriteOutcome): Evaluation {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
   const { outcome: cause = 'done', numbers = [], rows = [] } = decodeTransactionOutcome(outcome) ?? {};
-  if (cause === 'noOwner' && numbers[0] === observesDependentMarker)
+  if (cause === 'noOwner' && numbers[0] === readsDeletedDependentCode)
     return { type: 'rejected', cause: 'observesDependent', rows: null };
   if (cause !== 'done') return { type: 'rejected', cause, rows: causesWithRows.has(cause) ? rows : null };
   return outcome.type === 'applied' ? { ...outcome, numbers, rows } : { type: 'unchanged', numbers, rows };

@@ -7,7 +7,7 @@ import { Buffer } from 'node:buffer';
 import * as z from 'zod';
 import { KvorumError } from '../../core/errors.js';
 import { keyBytesUpperBound, type Limits } from '../../core/limits.js';
-import { strictRow } from './json-validation.js';
+import { strictObjectSchema } from './json-validation.js';
 import { malformedBody } from './json-fields.js';
 import { parseVersion, versionPattern } from './versions.js';
 import {
@@ -23,7 +23,7 @@ import {
 } from './write.js';
 
 /** Regular expression source that matches a key with a hash tag, such as `{user1}/cart`. */
-export const tagPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';
+export const hashTagKeyPattern = '^[^{\\x00]*[{][^}\\x00]+[}][^\\x00]*$';
 
 const base64Characters = /^[A-Za-z0-9+/]*={0,2}$/;
 const mediaType = /^([!#$%&'*+.^_`|~A-Za-z0-9-]+[/][!#$%&'*+.^_`|~A-Za-z0-9-]+ *(;[ -~]*)?)?$/;
@@ -91,7 +91,7 @@ export const valueShape = {
     .describe('The content type of the value.')
     .optional(),
 };
-export const valueNames = ['value', 'valueBase64'] as const;
+export const valueFieldNames = ['value', 'valueBase64'] as const;
 
 const deleteShape = {
   key: keyField,
@@ -105,7 +105,7 @@ export const conditionalShape = {
   ...deleteShape,
   ifAbsent: z.boolean().describe('Requires the key to be absent.').optional(),
 };
-export const conditionNames = ['ifMatch', 'ifNoneMatch', 'ifAbsent'] as const;
+export const conditionFieldNames = ['ifMatch', 'ifNoneMatch', 'ifAbsent'] as const;
 
 const putShape = {
   ...conditionalShape,
@@ -124,7 +124,7 @@ const putShape = {
 const putRules = [
   {
     if: { required: ['owner'] },
-    then: { properties: { key: { pattern: tagPattern }, owner: { pattern: tagPattern } } },
+    then: { properties: { key: { pattern: hashTagKeyPattern }, owner: { pattern: hashTagKeyPattern } } },
   },
   {
     if: { required: ['ttl'], properties: { ttl: { enum: ['keep'] } } },
@@ -134,13 +134,16 @@ const putRules = [
 
 /** Returns the schema of a put with additional fields. */
 export function putSchema<Shape extends z.ZodRawShape>(shape: Shape) {
-  const atMostOne = [conditionNames, ['ttl', 'owner']] as const;
-  return strictRow({ ...shape, ...putShape }, { exactlyOne: valueNames, atMostOne, documented: putRules });
+  const atMostOne = [conditionFieldNames, ['ttl', 'owner']] as const;
+  return strictObjectSchema(
+    { ...shape, ...putShape },
+    { exactlyOne: valueFieldNames, atMostOne, documented: putRules },
+  );
 }
 
 /** Returns the schema of a delete with additional fields. */
 export function deleteSchema<Shape extends z.ZodRawShape>(shape: Shape) {
-  return strictRow({ ...shape, ...deleteShape }, { atMostOne: [['ifMatch', 'ifNoneMatch']] });
+  return strictObjectSchema({ ...shape, ...deleteShape }, { atMostOne: [['ifMatch', 'ifNoneMatch']] });
 }
 
 type Parsed<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;

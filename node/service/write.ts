@@ -158,7 +158,7 @@ export function permissionsOfWrite(write: Write): RequiredPermission[] {
  *
  * @param field - The parameter or field that contains the name.
  */
-export function checkQueue(queue: Uint8Array, field: 'key' | 'prefix', where: string | null): void {
+export function checkQueueName(queue: Uint8Array, field: 'key' | 'prefix', where: string | null): void {
   const code = field === 'key' ? 'malformed-key' : 'malformed-query';
   if (queue.includes(0)) throw validationError(code, where, `${field} contains a zero byte`);
   if (!hasHashTag(queue))

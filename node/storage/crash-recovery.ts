@@ -10,12 +10,12 @@ import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
 
 /** Identifies the worker that is opening the local store, and this start of its process (`runId`). */
-export interface StartingBoot {
+export interface WorkerBootIdentity {
   worker: string;
   runId: string;
 }
 
-const anonymousBoot: StartingBoot = { worker: '', runId: '' };
+const anonymousBoot: WorkerBootIdentity = { worker: '', runId: '' };
 /** Maximum number of log bytes applied per transaction. */
 const applyBytes = 4 * 1024 * 1024;
 

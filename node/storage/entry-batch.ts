@@ -16,7 +16,7 @@ type ReadonlyGroup = Readonly<Omit<EntryGroup, 'entries'>> & { readonly entries:
 
 const groupHeaderBytes = 14;
 
-export function packGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
+export function packEntryGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
   let length = 0;
   for (const { entries } of groups) {
     length += groupHeaderBytes;
@@ -39,8 +39,8 @@ export function packGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
   return packed.buffer;
 }
 
-/** Decodes the output of {@link packGroups}. The entries are views into `buffer`. */
-export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
+/** Decodes the output of {@link packEntryGroups}. The entries are views into `buffer`. */
+export function unpackEntryGroups(buffer: ArrayBuffer): EntryGroup[] {
   const view = new DataView(buffer);
   const groups: EntryGroup[] = [];
   for (let offset = 0; offset < buffer.byteLength;) {
@@ -68,9 +68,9 @@ export function unpackGroups(buffer: ArrayBuffer): EntryGroup[] {
  * partition and epoch fields of the format are set to 0.
  */
 export function packEntries(entries: Entry[]): ArrayBuffer {
-  return packGroups([{ partition: 0, epoch: 0, entries }]);
+  return packEntryGroups([{ partition: 0, epoch: 0, entries }]);
 }
 
 export function unpackEntries(buffer: ArrayBuffer): Entry[] {
-  return unpackGroups(buffer)[0]?.entries ?? [];
+  return unpackEntryGroups(buffer)[0]?.entries ?? [];
 }

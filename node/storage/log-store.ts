@@ -32,14 +32,14 @@ import { busyTimeoutMs, type FileLockReason } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
 import type { StorageStats } from './storage-stats.js';
 import { StorageThread } from './storage-thread.js';
-import { recoverLocalStore, type StartingBoot } from './crash-recovery.js';
+import { recoverLocalStore, type WorkerBootIdentity } from './crash-recovery.js';
 import { TableFile } from './table/table-file.js';
 
 export interface LogStoreOptions {
   paths: StorePaths;
   clusterId: string;
   /** Identifies the worker that opens the log, and the current start of its process. */
-  boot?: StartingBoot;
+  boot?: WorkerBootIdentity;
   limits: Limits;
   stats: StorageStats;
   /** Called when another process has locked the file. */

@@ -13,7 +13,7 @@ import type { QuarantineKind } from './quarantine.js';
 import { StorageStats } from './storage-stats.js';
 import { FileLockedError } from './storage-error.js';
 import { LocalStoreDirectory } from './local-store-directory.js';
-import type { StartingBoot } from './crash-recovery.js';
+import type { WorkerBootIdentity } from './crash-recovery.js';
 import { rebuildTableFile } from './table/table-vacuum.js';
 import { TableStore } from './table-store.js';
 import { walSizeLimitForDisk } from './wal.js';
@@ -23,7 +23,7 @@ export interface OpenLocalStoreOptions {
   /** Random hexadecimal ID for the store, used only if the directory has no store yet. */
   newStoreId: string;
   /** The worker that opens the store, and its boot. If omitted, a store with any owner is accepted. */
-  boot?: StartingBoot;
+  boot?: WorkerBootIdentity;
   limits: Limits;
   /**
    * Called at most once, when a file can no longer be read or written. No further callbacks follow. The

@@ -64,7 +64,7 @@ export function nextQuarantineNumber(directory: string): number {
 }
 
 /** Returns the numbers of the stores that have both files and can be unquarantined, oldest first. */
-export function completeQuarantineNumbers(directory: string): number[] {
+export function listRestorableQuarantineNumbers(directory: string): number[] {
   const found = parseNames(readdirSync(directory));
   const numbersOf = (file: string) =>
     found.filter((candidate) => candidate.original === file).map((candidate) => candidate.number);

@@ -8,7 +8,7 @@ import type { Limits } from '../../core/limits.js';
 import type { RangeRead, TableRange } from '../../core/protocol/messages/range-read.js';
 import type { Row } from '../../core/protocol/model/operation.js';
 import type { AppliedPosition, IdempotencyRecord, Table } from '../ports.js';
-import { packGroups } from './entry-batch.js';
+import { packEntryGroups } from './entry-batch.js';
 import type { FileLockReason } from './lock-holders.js';
 import type { StorageStats } from './storage-stats.js';
 import { StorageThread } from './storage-thread.js';
@@ -136,7 +136,9 @@ export class TableStore implements Table {
     dataFormat: number,
     done: (outcome: 'applied' | 'full') => void,
   ): void {
-    const packed = packGroups(batches.map(({ partition, entries }) => ({ partition, epoch: 0, entries })));
+    const packed = packEntryGroups(
+      batches.map(({ partition, entries }) => ({ partition, epoch: 0, entries })),
+    );
     const id = this.register('applied', ({ outcome }) => done(outcome));
     this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
   }

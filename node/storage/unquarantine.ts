@@ -5,14 +5,14 @@
 import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { LogFile } from './log/log-file.js';
-import { checkpointAll } from './wal.js';
+import { checkpointEntireWal } from './wal.js';
 import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import {
   readUnquarantineRequest,
   quarantinedFilePath,
   writeUnquarantineRequest,
   unquarantineFiles,
-  completeQuarantineNumbers,
+  listRestorableQuarantineNumbers,
   clearUnquarantineRequest,
   isUnquarantineInterrupted,
 } from './quarantine.js';
@@ -108,7 +108,7 @@ export function runAndLogPendingUnquarantine(directory: string, logger: Logger):
 function resolveNumber(directory: string, requested: number | null): number {
   if (!existsSync(directory)) throw new UnquarantineError(`directory ${directory} does not exist`);
   if (requested !== null && isFinishing(directory, requested)) return requested;
-  const numbers = completeQuarantineNumbers(directory);
+  const numbers = listRestorableQuarantineNumbers(directory);
   const number = requested ?? numbers.at(-1);
   if (number === undefined) {
     throw new UnquarantineError(
@@ -157,7 +157,7 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
 function checkpointFile(file: string): void {
   const database = new Database(file, { fileMustExist: true });
   try {
-    checkpointAll(database);
+    checkpointEntireWal(database);
   } finally {
     database.close();
   }

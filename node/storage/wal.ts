@@ -53,7 +53,7 @@ export function tryCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TR
 }
 
 /** Checkpoints the entire WAL. @throws FileLockedError if another process is reading the file. */
-export function checkpointAll(database: Database.Database): void {
+export function checkpointEntireWal(database: Database.Database): void {
   if (checkpoint(database, 'TRUNCATE')?.busy !== 0)
     throw new FileLockedError(`another process is reading ${database.name}`);
 }
@@ -71,6 +71,6 @@ export function truncateWal(database: Database.Database): boolean {
  * Makes all committed transactions durable by checkpointing the WAL. If a reader such as the `sqlite3` shell
  * or a full disk prevents that, it syncs the WAL instead.
  */
-export function syncAll(database: Database.Database): void {
+export function makeCommitsDurable(database: Database.Database): void {
   if (!truncateWal(database)) syncWal(database);
 }

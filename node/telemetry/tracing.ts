@@ -9,7 +9,7 @@ import { interceptWrites } from '../cluster/intercept-writes.js';
  * Its children are `route`, until the primary's response arrives, and `reply`, for passing the response to
  * the connection.
  */
-export function traceBackend(store: KvBackend, tracer: Tracer, clock: Clock): KvBackend {
+export function withBackendTracing(store: KvBackend, tracer: Tracer, clock: Clock): KvBackend {
   const write: KvBackend['write'] = (operation, done) => {
     const startedAt = clock.now();
     const request = tracer.start('write', 'server', operation.trace ?? '', startedAt);
@@ -65,7 +65,7 @@ function spanError(outcome: WriteOutcome): string {
  * Traces writes on the primary. The `commit` span lasts from arrival to outcome. Its children are `queue`,
  * until the entry is submitted to the replicas, and `replicate`, until it is durable on a quorum.
  */
-export function traceReplicas(local: LocalReplicas, tracer: Tracer, clock: Clock): LocalReplicas {
+export function withReplicaTracing(local: LocalReplicas, tracer: Tracer, clock: Clock): LocalReplicas {
   return interceptWrites(local, (partition, epoch, operation, done) => {
     const commit = tracer.start('commit', 'server', operation.trace ?? '', clock.now());
     local.write(partition, epoch, operation, (outcome) => {

@@ -6,7 +6,7 @@ import { Permissions } from '../../core/access/permissions.js';
 import { KvorumError } from '../../core/errors.js';
 import { compileRule, type AccessRule } from '../../platform/access/policy-parser.js';
 import { keyPatternRange } from '../../platform/access/key-pattern.js';
-import { fetchFromProcess, StatusError } from '../../platform/http/internal-client.js';
+import { fetchFromProcess, HttpStatusError } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
@@ -46,7 +46,7 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
         maxBytes,
       })) as Caller;
     } catch (error) {
-      if (error instanceof StatusError && error.status === 401) return null;
+      if (error instanceof HttpStatusError && error.status === 401) return null;
       throw error;
     }
   };

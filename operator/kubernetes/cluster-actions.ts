@@ -28,7 +28,7 @@ import type { RolloutStep } from './plans/plan-rollout.js';
 import type { ScalePlan } from './plans/plan-scale.js';
 import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
 import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
-import type { NotReadyMark } from './plans/plan-pod-readiness.js';
+import type { PodNotReadyUpdate } from './plans/plan-pod-readiness.js';
 import { nodePath, objectPath, volumePath, type Resource } from './api/resource-paths.js';
 
 /**
@@ -157,7 +157,7 @@ export class ClusterActions {
    * Marks a pod as not ready. Does nothing if the pod has changed since it was observed, so that a newer
    * status from the kubelet is not overwritten.
    */
-  async markNotReady({ pod, resourceVersion, conditions }: NotReadyMark): Promise<ActionOutcome> {
+  async markNotReady({ pod, resourceVersion, conditions }: PodNotReadyUpdate): Promise<ActionOutcome> {
     const path = `${this.path('pods', pod)}/status`;
     return this.write(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } }));
   }

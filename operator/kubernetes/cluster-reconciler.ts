@@ -11,7 +11,7 @@ import { PvcLabeler } from './pvc-labels.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterActions, toActionOutcome, type ActionOutcome } from './cluster-actions.js';
 import { parseKvorumCluster, validateAgainstRing, type KvorumCluster } from './objects/cluster-spec.js';
-import type { ClusterSource, EffectiveCluster } from './cluster-source.js';
+import type { ClusterSource, ClusterWithEffectiveSpec } from './cluster-source.js';
 import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
 import type { DesiredObject } from './objects/desired-objects.js';
@@ -23,7 +23,7 @@ import type { OperatorStats, ReconcileResult } from '../metrics/operator-stats.j
 import type { ObservedState } from './objects/observed-state.js';
 import { validateForCreation } from './objects/restore-source.js';
 import { planCluster, type ClusterPlan } from './plans/plan-cluster.js';
-import { planStatus, sameStatus, withoutAccess } from './plans/plan-status.js';
+import { planStatus, sameStatus, plannedStatusFields } from './plans/plan-status.js';
 import { expandingPvcs, oversizedVolumeWarnings } from './plans/plan-volume-expansion.js';
 import { reportStatefulSetApplied, reportRolloutStep } from './reconcile-events.js';
 import { errorFields } from './reconcile-loop.js';
@@ -147,7 +147,7 @@ export class ClusterReconciler {
     return this.hasChanges ? debounceMs : idleMs;
   }
 
-  private observe(deploymentId: string, effective: EffectiveCluster): ObservedState {
+  private observe(deploymentId: string, effective: ClusterWithEffectiveSpec): ObservedState {
     const { watches, cluster: name, defaultImage, host, timers, clusterKey } = this.options;
     const { object, isSuspended, retainedFields } = effective;
     const controller = host.observe();
@@ -346,7 +346,7 @@ export class ClusterReconciler {
     ];
     const { view, scale, rollout } = plan;
     const status = planStatus({ observation, view, scale, rollout, rejections: refusals });
-    if (status === null || sameStatus(status, withoutAccess(observation.cluster.status))) return;
+    if (status === null || sameStatus(status, plannedStatusFields(observation.cluster.status))) return;
     const outcome = toActionOutcome(await source.writeStatus(effective.object, status));
     if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });
     else if (outcome.type === 'done')

@@ -1,7 +1,7 @@
 /**
  * Provides the KvorumCluster to the rest of the active operator, and writes its status. If an outdated CRD
  * makes the API server drop (prune) spec fields, they are filled in from the spec record, a saved copy of the
- * last complete spec. See `objects/spec-record.ts`.
+ * last complete spec. See `objects/saved-spec.ts`.
  *
  * The spec record has its own ConfigMap. The ring's ConfigMap is unsuitable: it does not exist before the
  * workers do, and a second writer would cause conflicts during failover.
@@ -22,12 +22,12 @@ import { ownerReference } from './objects/cluster-spec.js';
 import { commonLabels, objectNames } from './objects/object-names.js';
 import {
   effectiveSpec,
-  emptySpecRecord,
+  emptySavedSpec,
   hasSchemaMarker,
-  parseSpecRecord,
-  type SpecRecord,
-} from './objects/spec-record.js';
-import { schemaMarker, updateSpecRecord } from './objects/spec-record.js';
+  parseSavedSpec,
+  type SavedClusterSpec,
+} from './objects/saved-spec.js';
+import { schemaMarker, updateSavedSpec } from './objects/saved-spec.js';
 import { veleroExcludeLabels } from './objects/velero.js';
 import { patchStatus } from './patch-status.js';
 
@@ -40,7 +40,7 @@ export interface ClusterSourceOptions extends ApiContext {
   refreshed: () => void;
 }
 
-export interface EffectiveCluster {
+export interface ClusterWithEffectiveSpec {
   /**
    * The cached KvorumCluster. Its spec includes any fields that were filled in from the saved copy of the
    * spec.
@@ -64,7 +64,7 @@ export interface EffectiveCluster {
 
 interface Stored {
   resourceVersion: string | null;
-  record: SpecRecord | null;
+  record: SavedClusterSpec | null;
 }
 
 const recordKey = 'record.json';
@@ -87,7 +87,7 @@ export class ClusterSource {
   markerProblem = '';
   /** Why the saved copy of the spec cannot be read from its ConfigMap; '' if it can. */
   readProblem = '';
-  private record = emptySpecRecord;
+  private record = emptySavedSpec;
   private latest: ApiObject | null = null;
   private readAt = -Infinity;
 
@@ -107,7 +107,7 @@ export class ClusterSource {
   }
 
   /** Returns the cluster, or null if it does not exist or has not been read yet. */
-  current(): EffectiveCluster | null {
+  current(): ClusterWithEffectiveSpec | null {
     const { watch, cluster, revision } = this.options;
     const { latest, record } = this;
     const cached = watch.get(cluster);
@@ -171,7 +171,7 @@ export class ClusterSource {
    */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);
-    this.record = isKnown ? updateSpecRecord(this.record, object, this.options.revision) : emptySpecRecord;
+    this.record = isKnown ? updateSavedSpec(this.record, object, this.options.revision) : emptySavedSpec;
     [this.latest, this.readProblem] = [object, problem];
     this.options.refreshed();
   }
@@ -210,8 +210,8 @@ export class ClusterSource {
    */
   private async adopt(object: ApiObject, stored: Stored): Promise<boolean> {
     const previous = this.recordProblem === '' ? (stored.record ?? this.record) : this.record;
-    const record = updateSpecRecord(previous, object, this.options.revision);
-    if (isDeepStrictEqual(record, stored.record ?? emptySpecRecord)) this.recordProblem = '';
+    const record = updateSavedSpec(previous, object, this.options.revision);
+    if (isDeepStrictEqual(record, stored.record ?? emptySavedSpec)) this.recordProblem = '';
     else {
       const response = await this.save(record, object, stored.resourceVersion);
       if (response.type === 'done') {
@@ -243,11 +243,15 @@ export class ClusterSource {
     const { metadata, data } = response.body as ConfigMap;
     return {
       resourceVersion: metadata?.resourceVersion ?? null,
-      record: parseSpecRecord(data?.[recordKey] ?? ''),
+      record: parseSavedSpec(data?.[recordKey] ?? ''),
     };
   }
 
-  private save(record: SpecRecord, owner: ApiObject, resourceVersion: string | null): Promise<ApiResponse> {
+  private save(
+    record: SavedClusterSpec,
+    owner: ApiObject,
+    resourceVersion: string | null,
+  ): Promise<ApiResponse> {
     const { transport, namespace, cluster } = this.options;
     const { name } = this;
     const isNew = resourceVersion === null;

@@ -13,7 +13,7 @@ import {
 } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { crdPath, crdCollectionPath } from './api/resource-paths.js';
-import { applyCrd, prunesSpec, crdRevision } from './custom-resource-definition.js';
+import { applyCrd, crdDropsSpecFields, crdRevision } from './custom-resource-definition.js';
 
 export interface CrdGuardOptions {
   transport: ApiTransport;
@@ -134,7 +134,7 @@ export class CrdGuard {
     const { definition, isManaged, timers } = this.options;
     const [actual, required] = [crdRevision(installed), crdRevision(definition)];
     const isOutdated = actual < required;
-    const isPruning = isOutdated && prunesSpec(installed, definition);
+    const isPruning = isOutdated && crdDropsSpecFields(installed, definition);
     if (this.isPruning && !isPruning) this.usableAt = timers.now() + propagationMs;
     if (isOutdated && !this.isOutdated) {
       const remedy = isManaged ? 'Reapplying it.' : `Run: ${crdUpgradeCommand}`;

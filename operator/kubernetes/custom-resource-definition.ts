@@ -70,7 +70,7 @@ export function crdRevision(definition: ApiObject): number {
  * Returns whether the `installed` CRD lacks a spec field that the `required` CRD defines, so that the API
  * server would remove that field from objects.
  */
-export function prunesSpec(installed: ApiObject, required: ApiObject): boolean {
+export function crdDropsSpecFields(installed: ApiObject, required: ApiObject): boolean {
   const specOf = (definition: ApiObject) => asObject(schemaOf(definition).properties).spec;
   return lacksField(specOf(installed), specOf(required));
 }

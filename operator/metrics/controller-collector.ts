@@ -4,12 +4,17 @@ import {
   type ClusterStatus,
   type WorkerStatus,
 } from '../../core/control/status/cluster-status.js';
-import { commandKinds } from '../../core/control/workers/controller-stats.js';
+import { reconfigurationKinds } from '../../core/control/workers/controller-stats.js';
 import { countRepairBacklog, type RepairBacklog } from '../../core/control/status/repair-backlog.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import { ProgressEstimate } from '../../core/status-snapshot/progress-estimate.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
-import { backupMetrics, clusterMetrics, controllerMetrics, taskLabels } from './controller-metrics.js';
+import {
+  backupMetrics,
+  clusterMetrics,
+  controllerMetrics,
+  reconfigurationKindLabels,
+} from './controller-metrics.js';
 import type { OperatorStats } from './operator-stats.js';
 
 export interface ControllerMetricsSource {
@@ -129,12 +134,14 @@ function registerRepairs(
 function registerReconfigurations(metrics: Metrics, { control }: OperatorStats): void {
   metrics.histogram(controllerMetrics.failover, () => control.failover);
   metrics.histogram(controllerMetrics.reconfiguration, () =>
-    commandKinds.map((kind) => [{ kind: taskLabels[kind] }, control.reconfiguration[kind]] as const),
+    reconfigurationKinds.map(
+      (kind) => [{ kind: reconfigurationKindLabels[kind] }, control.reconfiguration[kind]] as const,
+    ),
   );
   metrics.total(controllerMetrics.reconfigurations, () =>
-    commandKinds.flatMap((kind) => [
-      [{ kind: taskLabels[kind], result: 'success' }, control.done[kind]] as const,
-      [{ kind: taskLabels[kind], result: 'failed' }, control.failed[kind]] as const,
+    reconfigurationKinds.flatMap((kind) => [
+      [{ kind: reconfigurationKindLabels[kind], result: 'success' }, control.done[kind]] as const,
+      [{ kind: reconfigurationKindLabels[kind], result: 'failed' }, control.failed[kind]] as const,
     ]),
   );
   metrics.total(controllerMetrics.suspected, () => control.suspected);

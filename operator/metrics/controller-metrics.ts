@@ -10,7 +10,7 @@ import { processMetrics } from '../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../platform/stream/stream-metrics.js';
 
 /** The value of the `kind` label for each kind of reconfiguration. */
-export const taskLabels: Record<ReconfigurationKind, string> = {
+export const reconfigurationKindLabels: Record<ReconfigurationKind, string> = {
   first: 'bootstrap',
   failover: 'failover',
   move: 'move',
@@ -146,12 +146,12 @@ export const controllerMetrics = {
     'Duration of successful partition reconfigurations, by kind. A move pauses writes for part of this ' +
       'time.',
     durationBuckets,
-    { kind: Object.values(taskLabels) },
+    { kind: Object.values(reconfigurationKindLabels) },
   ),
   reconfigurations: counter(
     'kvorum_controller_reconfigurations_total',
     'Partition reconfigurations, by kind and result. Failed ones are retried.',
-    { kind: Object.values(taskLabels), result: ['success', 'failed'] },
+    { kind: Object.values(reconfigurationKindLabels), result: ['success', 'failed'] },
   ),
   suspected: counter(
     'kvorum_controller_workers_suspected_total',

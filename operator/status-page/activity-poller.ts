@@ -9,7 +9,7 @@ import {
   timeSlotAt,
   slotMs,
   slotsMax,
-  type SlotCounts,
+  type LatencySlotCounts,
 } from '../../core/status-snapshot/latency-history.js';
 import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
@@ -35,7 +35,7 @@ export interface PolledWorker {
 }
 
 interface BootActivity {
-  slots: Map<number, SlotCounts>;
+  slots: Map<number, LatencySlotCounts>;
 }
 
 interface WorkerSample {
@@ -84,7 +84,7 @@ export class ActivityPoller {
 
   /** Returns the write latencies per time interval, merged across all workers, oldest first. */
   slots(): LatencySlot[] {
-    const bySlot = new Map<number, SlotCounts[]>();
+    const bySlot = new Map<number, LatencySlotCounts[]>();
     for (const { slots } of this.boots.values()) {
       for (const counts of slots.values()) {
         const known = bySlot.get(counts.slot);
@@ -128,7 +128,7 @@ export class ActivityPoller {
       const activity = parseActivity(await this.fetchActivity(url, since));
       if (activity === null) return;
       const key = `${id} ${activity.run}`;
-      const run = this.boots.get(key) ?? { slots: new Map<number, SlotCounts>() };
+      const run = this.boots.get(key) ?? { slots: new Map<number, LatencySlotCounts>() };
       if (this.boots.size < maxBoots) this.boots.set(key, run);
       for (const counts of activity.slots) run.slots.set(counts.slot, counts);
       const newestSlot = activity.slots.at(-1)?.slot ?? this.samples.get(id)?.newestSlot ?? 0;
@@ -161,7 +161,7 @@ export class ActivityPoller {
 
 interface ParsedActivity {
   run: string;
-  slots: SlotCounts[];
+  slots: LatencySlotCounts[];
   disk: WorkerSample['disk'];
 }
 
@@ -181,11 +181,11 @@ export function parseActivity(value: unknown): ParsedActivity | null {
   };
 }
 
-function parseSlot(value: unknown): SlotCounts | null {
+function parseSlot(value: unknown): LatencySlotCounts | null {
   const { slot, failed, counts } = fieldsOf(value);
   if (!isCount(slot) || !isCount(failed) || !Array.isArray(counts) || counts.length > bucketCount)
     return null;
-  const pairs: SlotCounts['counts'] = [];
+  const pairs: LatencySlotCounts['counts'] = [];
   for (const pair of counts as unknown[]) {
     if (!Array.isArray(pair)) return null;
     const [bucket, writes] = pair as unknown[];

@@ -4,7 +4,7 @@ import type { Response, Router } from 'express';
 import { uiSecurityHeaders, serveStaticAssets } from '../../platform/http/static-routes.js';
 import type { SseClients } from './sse-clients.js';
 
-export const streamPath = '/page/stream';
+export const eventStreamPath = '/page/stream';
 
 /** Location of the status page's static files. */
 export const statusPageAssets = {
@@ -20,7 +20,7 @@ const idLengthMax = 100;
 /** Returns the router of the status page. `reject` sends the response when there are too many viewers. */
 export function createStatusPageRouter(viewers: SseClients, reject: (response: Response) => void): Router {
   const router = express.Router();
-  router.get(streamPath, (request, response) => {
+  router.get(eventStreamPath, (request, response) => {
     response.set(uiSecurityHeaders);
     const { after } = request.query;
     const lastEventId = request.get('Last-Event-ID') ?? (typeof after === 'string' ? after : '');

@@ -37,7 +37,7 @@ export interface SnapshotSource {
   backup?: () => BackupSnapshot;
 }
 
-export interface FeedOptions {
+export interface SnapshotFeedOptions {
   /**
    * An ID that is unique to this process. It prevents a browser from resuming an event stream that another
    * process started.
@@ -82,7 +82,7 @@ export class SnapshotFeed {
   private agesAt = -Infinity;
   private polledAt = -Infinity;
 
-  constructor(private readonly options: FeedOptions) {}
+  constructor(private readonly options: SnapshotFeedOptions) {}
 
   /** Subscribes `changed`, which is called after each snapshot. Returns a function that unsubscribes it. */
   watch(changed: () => void): () => void {

@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { AccessDocumentError, parseGrantSpec, type AccessGrant } from './policy-parser.js';
 import { auditLevels, type AuditLevel, authModes, type AuthMode } from './auth-mode.js';
 import { tlsModes, type TlsMode } from '../configuration/tls-settings.js';
-import { isFields, parseWith } from './field-validation.js';
+import { isJsonObject, parseWithSchema } from './field-validation.js';
 import { parsePublicKeys } from './public-keys.js';
 import type { TokenIssuer } from './jwt-verifier.js';
 
@@ -90,11 +90,11 @@ export function parsePolicy(text: string): ParsedPolicy {
   } catch (error) {
     throw new AccessDocumentError('the access policy is not valid JSON', { cause: error });
   }
-  const document = parseWith(z.looseObject({}), value);
+  const document = parseWithSchema(z.looseObject({}), value);
   const skipped: string[] = [];
   const grants = toArray(document.grants).flatMap((item) => {
     try {
-      const { name, spec } = parseWith(serializedGrant, item, '', ['grants']);
+      const { name, spec } = parseWithSchema(serializedGrant, item, '', ['grants']);
       return parseGrantSpec(name, spec, `${name}: `);
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
@@ -115,7 +115,7 @@ export function parsePolicy(text: string): ParsedPolicy {
 /** Parses a list of token issuers, skipping malformed entries. Tokens from a skipped issuer are rejected. */
 export function parseIssuers(value: unknown): TokenIssuer[] {
   return toArray(value)
-    .filter(isFields)
+    .filter(isJsonObject)
     .flatMap(({ issuer, audiences, isKubernetes, keys }) => {
       if (typeof issuer !== 'string') return [];
       return {

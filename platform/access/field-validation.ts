@@ -8,7 +8,7 @@ export class AccessDocumentError extends Error {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export function isFields(value: unknown): value is Fields {
+export function isJsonObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
@@ -19,7 +19,7 @@ export function isFields(value: unknown): value is Fields {
  * @param path - The path of `value` in its document.
  * @throws {@link AccessDocumentError} if it is invalid.
  */
-export function parseWith<T>(schema: z.ZodType<T>, value: unknown, where = '', path: string[] = []): T {
+export function parseWithSchema<T>(schema: z.ZodType<T>, value: unknown, where = '', path: string[] = []): T {
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
   // A misspelled field is also reported as missing, which is less helpful.

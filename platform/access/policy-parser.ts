@@ -3,7 +3,7 @@ import { parseAllDocuments, type Document } from 'yaml';
 import { z } from 'zod';
 import type { PermissionRule, AccessVerb } from '../../core/access/permissions.js';
 import { accessSpec, type Subject } from './access-schema.js';
-import { AccessDocumentError, isFields, parseWith } from './field-validation.js';
+import { AccessDocumentError, isJsonObject, parseWithSchema } from './field-validation.js';
 import { keyPatternRange } from './key-pattern.js';
 import type { RateLimits } from './rate-limits.js';
 
@@ -94,7 +94,7 @@ function documentValue(document: Document, where: string): unknown {
 }
 
 function parseDocumentName(document: unknown): string | null {
-  const name = isFields(document) && isFields(document.metadata) ? document.metadata.name : null;
+  const name = isJsonObject(document) && isJsonObject(document.metadata) ? document.metadata.name : null;
   return documentName.safeParse(name).data ?? null;
 }
 
@@ -118,7 +118,7 @@ export function compileRule({ keys, verbs: allowed }: AccessRule): PermissionRul
  * @throws {@link AccessDocumentError} if it is invalid.
  */
 export function parseGrant(value: unknown, where = ''): AccessGrant {
-  const { metadata, spec } = parseWith(accessDocument, value, where);
+  const { metadata, spec } = parseWithSchema(accessDocument, value, where);
   return parseGrantSpec(metadata.name, spec, `${where}${metadata.name}: `);
 }
 
@@ -128,7 +128,7 @@ export function parseGrant(value: unknown, where = ''): AccessGrant {
  * @throws {@link AccessDocumentError} if it is invalid.
  */
 export function parseGrantSpec(name: string, value: unknown, where = ''): AccessGrant {
-  const { subjects, rules, limits } = parseWith(accessSpec, value, where, ['spec']);
+  const { subjects, rules, limits } = parseWithSchema(accessSpec, value, where, ['spec']);
   const { requestsPerSecond = Infinity, bytesPerSecond = Infinity } = limits ?? {};
   return {
     name,

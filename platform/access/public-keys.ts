@@ -1,5 +1,5 @@
 /** Validation of JSON Web Key Sets (RFC 7517), as published by token issuers and stored in policies. */
-import { isFields } from './field-validation.js';
+import { isJsonObject } from './field-validation.js';
 import type { PublicKey } from './jwt-verifier.js';
 
 const maxKeys = 64;
@@ -17,7 +17,7 @@ export function parsePublicKeys(keys: unknown): PublicKey[] {
   if (!Array.isArray(keys)) return [];
   return keys
     .slice(0, maxKeys)
-    .filter(isFields)
+    .filter(isJsonObject)
     .filter((key) => key.kid !== undefined && key.kty !== 'oct')
     .map((key) => publicFields.filter((name) => name in key).map((name) => [name, key[name]] as const))
     .filter((members) => members.every(([, value]) => typeof value === 'string'))

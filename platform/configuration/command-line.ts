@@ -1,6 +1,6 @@
 /** Parses command-line options and generates help text from a table of settings, using commander. */
 import { Command, CommanderError, Option } from 'commander';
-import { acceptedNames } from './deprecated-settings.js';
+import { acceptedSettingNames } from './deprecated-settings.js';
 import { flagName } from './setting-name.js';
 import type { Setting, Settings } from './setting.js';
 
@@ -61,7 +61,7 @@ export function parseCommandLine(
 
 function addSetting(command: Command, key: string, setting: Setting<unknown>, isHidden: boolean): void {
   const shown = (setting.defaultText ?? '') === '' ? '' : ` (default: ${setting.defaultText})`;
-  for (const [index, flag] of acceptedNames(key).map(flagName).entries()) {
+  for (const [index, flag] of acceptedSettingNames(key).map(flagName).entries()) {
     const isSwitch = setting.placeholder === '';
     const form = isSwitch && setting.defaultValue === true ? flag.replace('--', '--no-') : flag;
     const value = setting.presetText === undefined ? `<${setting.placeholder}>` : `[${setting.placeholder}]`;

@@ -7,8 +7,8 @@
  */
 import { parse as parseYaml } from 'yaml';
 import { parseCommandLine, type ProgramDescription } from './command-line.js';
-import { acceptedNames, currentValue } from './deprecated-settings.js';
-import { environmentName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
+import { acceptedSettingNames, toCurrentSettingValue } from './deprecated-settings.js';
+import { environmentVariableName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
 import { SettingError, type Settings, type SettingValues } from './setting.js';
 
 /** Exit code for an invalid configuration. */
@@ -80,11 +80,15 @@ function merge(
 ): void {
   for (const key of Object.keys(settings)) {
     const current = configFileKeys(key);
-    const [first, ...others] = acceptedNames(key).flatMap((name) => {
+    const [first, ...others] = acceptedSettingNames(key).flatMap((name) => {
       const text = lookUp(name);
       if (text === undefined) return [];
       const isDeprecated = !current.includes(name);
-      return { text: isDeprecated ? currentValue(key, text) : text, origin: originOf(name), isDeprecated };
+      return {
+        text: isDeprecated ? toCurrentSettingValue(key, text) : text,
+        origin: originOf(name),
+        isDeprecated,
+      };
     });
     if (first === undefined) continue;
     const conflicting = others.find(({ text }) => text !== first.text);
@@ -133,7 +137,7 @@ function readFileInto(
     sources.problems.push(`config file ${path} must contain a mapping of setting names to values`);
     return;
   }
-  const known = new Set(Object.keys(settings).flatMap(acceptedNames));
+  const known = new Set(Object.keys(settings).flatMap(acceptedSettingNames));
   const originOf = (name: string) => `${path}: ${name}`;
   const texts = new Map<string, string>();
   for (const [name, value] of Object.entries(document)) {
@@ -164,8 +168,10 @@ function readEnvironmentInto(
   settings: Settings,
   environment: ConfigurationInput['environment'],
 ): void {
-  merge(sources, settings, (name) => environment[environmentName(name)], environmentName);
-  const known = new Set(['config', ...Object.keys(settings).flatMap(acceptedNames)].map(environmentName));
+  merge(sources, settings, (name) => environment[environmentVariableName(name)], environmentVariableName);
+  const known = new Set(
+    ['config', ...Object.keys(settings).flatMap(acceptedSettingNames)].map(environmentVariableName),
+  );
   // Unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes injects
   // variables for Services.
   for (const name of Object.keys(environment)) {

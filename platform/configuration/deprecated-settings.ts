@@ -2,7 +2,7 @@
  * The names that settings had in release 0.2.0. They are still accepted as flags, environment variables and
  * configuration file keys, with a deprecation warning.
  */
-import { environmentNames, configFileKeys } from './setting-name.js';
+import { environmentVariableNames, configFileKeys } from './setting-name.js';
 
 interface DeprecatedSetting {
   /**
@@ -71,13 +71,13 @@ export const deprecatedSettings: Readonly<Record<string, DeprecatedSetting>> = {
 };
 
 /** Returns all file keys that are accepted for a setting: the preferred one first, deprecated ones last. */
-export function acceptedNames(key: string): string[] {
+export function acceptedSettingNames(key: string): string[] {
   const deprecated = deprecatedSettings[key];
   return [...configFileKeys(key), ...(deprecated === undefined ? [] : configFileKeys(deprecated.key))];
 }
 
 /** Converts a value that was given under a deprecated name to its current spelling. */
-export function currentValue(key: string, text: string): string {
+export function toCurrentSettingValue(key: string, text: string): string {
   const values = deprecatedSettings[key]?.values ?? {};
   return Object.entries(values).find(([old]) => old === text)?.[1] ?? text;
 }
@@ -90,8 +90,8 @@ export function currentValue(key: string, text: string): string {
 export function withDeprecatedVariables(variables: Readonly<Record<string, string>>): Record<string, string> {
   const result = { ...variables };
   for (const [key, { key: oldKey, values = {} }] of Object.entries(deprecatedSettings)) {
-    const text = variables[environmentNames(key)[0] ?? ''];
-    const [oldName] = environmentNames(oldKey);
+    const text = variables[environmentVariableNames(key)[0] ?? ''];
+    const [oldName] = environmentVariableNames(oldKey);
     if (text === undefined || oldName === undefined) continue;
     result[oldName] = Object.keys(values).find((old) => values[old] === text) ?? text;
   }

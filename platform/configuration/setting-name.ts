@@ -26,7 +26,7 @@ export function flagName(name: string): string {
 }
 
 /** Converts a file key such as `dataDir` to its environment variable, `KVORUM_DATA_DIR`. */
-export function environmentName(name: string): string {
+export function environmentVariableName(name: string): string {
   return environmentPrefix + kebabCase(name).replaceAll('-', '_').toUpperCase();
 }
 
@@ -34,6 +34,6 @@ export function flagNames(key: string): string[] {
   return configFileKeys(key).map(flagName);
 }
 
-export function environmentNames(key: string): string[] {
-  return configFileKeys(key).map(environmentName);
+export function environmentVariableNames(key: string): string[] {
+  return configFileKeys(key).map(environmentVariableName);
 }

@@ -19,13 +19,13 @@ export interface InternalRequest {
 }
 
 /** The process responded with a status other than 200. */
-export class StatusError extends Error {
+export class HttpStatusError extends Error {
   constructor(readonly status: number) {
     super(`the process responded with status ${status}`);
   }
 }
 
-/** Sends a GET request and returns its JSON response. Rejects with {@link StatusError} unless it is a 200. */
+/** Sends a GET request and returns its JSON response. Rejects with {@link HttpStatusError} unless it is a 200. */
 export async function fetchFromProcess(keys: ClusterKeys, options: InternalRequest): Promise<unknown> {
   const signal = AbortSignal.timeout(options.timeoutMs);
   const { onBehalfOf } = options;
@@ -70,7 +70,7 @@ async function send(
 async function read(response: IncomingMessage, maxBytes: number): Promise<unknown> {
   if (response.statusCode !== 200) {
     response.destroy();
-    throw new StatusError(response.statusCode ?? 0);
+    throw new HttpStatusError(response.statusCode ?? 0);
   }
   const chunks: Buffer[] = [];
   let length = 0;

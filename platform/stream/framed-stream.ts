@@ -16,7 +16,7 @@ import { OutgoingFrames } from './outgoing-frames.js';
 import { KeepaliveTimer } from './keepalive-timer.js';
 import type { Socket } from 'node:net';
 import type { Limits } from '../../core/limits.js';
-import type { EndOfTick } from '../time/end-of-tick.js';
+import type { EndOfTickScheduler } from '../time/end-of-tick.js';
 
 /**
  * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `idle_timeout`: no data received.
@@ -52,7 +52,7 @@ export interface StreamSettings {
   idleTimeoutMs: number;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
-  endOfTick: EndOfTick;
+  endOfTick: EndOfTickScheduler;
   keepalive: KeepaliveTimer;
   /** Byte counters, shared by all connections with these settings. */
   traffic: TrafficCounters;
@@ -63,11 +63,11 @@ export interface TrafficCounters {
   received: number;
 }
 
-/** Creates the settings for all of a process's connections, which share one timer and one `EndOfTick`. */
+/** Creates the settings for all of a process's connections, which share one timer and one `EndOfTickScheduler`. */
 export function streamSettings(
   limits: Pick<Limits, 'maxPeerQueueBytes' | 'peerIdleTimeoutMs'>,
   clock: { now(): number },
-  endOfTick: EndOfTick,
+  endOfTick: EndOfTickScheduler,
   traffic: TrafficCounters = { sent: 0, received: 0 },
 ): StreamSettings {
   const { maxPeerQueueBytes: maxQueueBytes, peerIdleTimeoutMs: idleTimeoutMs } = limits;

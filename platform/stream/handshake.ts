@@ -44,7 +44,7 @@ export function encodeHello(self: HandshakeIdentity, seen: Hello['seen']): Uint8
  * Encodes the `Hello` message for a peer that does not belong to this cluster. It discloses only the protocol
  * version and this process's role.
  */
-export function encodeBlankHello({ role }: HandshakeIdentity): Uint8Array {
+export function encodeAnonymousHello({ role }: HandshakeIdentity): Uint8Array {
   const anonymous = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
   return encode(helloCodec, { protocolVersion, role, ...anonymous, seen: null });
 }

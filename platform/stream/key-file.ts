@@ -5,7 +5,7 @@ import { ClusterKeyError, ClusterKeys } from './cluster-keys.js';
 
 const reloadIntervalMs = 10_000;
 
-export class KeyFile extends ClusterKeys {
+export class FileBackedClusterKeys extends ClusterKeys {
   /** @throws ClusterKeyError if the file is unreadable or malformed. */
   constructor(private readonly file: string) {
     super();
@@ -50,7 +50,7 @@ export class KeyFile extends ClusterKeys {
  * @throws {@link ClusterKeyError} if the file is unreadable or malformed at startup.
  */
 export function watchKeyFile(file: string, logger: Logger): ClusterKeys {
-  const keys = new KeyFile(file);
+  const keys = new FileBackedClusterKeys(file);
   keys.watch(
     (identities) => logger.info('cluster key changed', { keys: identities.join() }),
     (reason) => logger.warn('failed to reload cluster key; keeping the current key', { reason }),

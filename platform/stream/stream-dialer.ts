@@ -5,7 +5,7 @@
  *   waiting ──▶ connecting ──▶ handshake ──▶ open
  *      ▲____________|______________|__________|        stop() applies in any state
  */
-import { jittered } from '../random.js';
+import { withJitter } from '../random.js';
 import { dial } from './transport.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream, type StreamClosure, type StreamSettings } from './framed-stream.js';
@@ -176,6 +176,6 @@ export class StreamDialer {
 
   private retry(delayMs: number): void {
     if (this.stopped) return;
-    this.timer = setTimeout(() => this.dial(), jittered(delayMs, retrySpread));
+    this.timer = setTimeout(() => this.dial(), withJitter(delayMs, retrySpread));
   }
 }

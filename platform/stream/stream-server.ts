@@ -9,7 +9,7 @@ import { accept } from './transport.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { FramedStream, type StreamSettings } from './framed-stream.js';
 import {
-  encodeBlankHello,
+  encodeAnonymousHello,
   encodeHello,
   validateHello,
   ProtocolVersionError,
@@ -23,7 +23,7 @@ import type { Logger } from '../logger.js';
 import type { StreamMetrics } from './stream-metrics.js';
 import type { Address } from './stream-dialer.js';
 
-export interface ServerOptions {
+export interface StreamServerOptions {
   self: HandshakeIdentity;
   keys: ClusterKeys;
   settings: StreamSettings;
@@ -33,7 +33,7 @@ export interface ServerOptions {
   metrics: StreamMetrics;
 }
 
-export interface ServerHandler {
+export interface StreamServerHandler {
   /**
    * Returns the most recent process start (boot) of the peer that this process has recorded, to be sent in
    * the `Hello`.
@@ -55,8 +55,8 @@ export class StreamServer {
   private readonly handshaking = new Set<FramedStream>();
 
   constructor(
-    private readonly options: ServerOptions,
-    private readonly handler: ServerHandler,
+    private readonly options: StreamServerOptions,
+    private readonly handler: StreamServerHandler,
   ) {
     this.server = createServer({ noDelay: true }, (socket) => this.connected(socket));
     this.server.maxConnections = maxConnections;
@@ -119,13 +119,13 @@ export class StreamServer {
       hello = parseHello(payload);
     } catch (error) {
       if (!(error instanceof ProtocolVersionError)) throw error;
-      stream.sendFrame(encodeBlankHello(self));
+      stream.sendFrame(encodeAnonymousHello(self));
       this.reject(stream, 'version_mismatch', error.message);
       return;
     }
     const mismatch = validateHello(self, hello);
     const isMember = mismatch === null || mismatch === 'duplicate_id';
-    stream.sendFrame(isMember ? encodeHello(self, this.handler.seen(hello)) : encodeBlankHello(self));
+    stream.sendFrame(isMember ? encodeHello(self, this.handler.seen(hello)) : encodeAnonymousHello(self));
     if (stream.purpose === 'probe') {
       stream.close('stopped');
       return;

@@ -17,7 +17,7 @@ const maxPolls = 4;
 /** Counts the batches of deferred work that this process has run at the end of an event loop iteration. */
 export const flushCount = { count: 0 };
 
-export class EndOfTick {
+export class EndOfTickScheduler {
   private work: (() => void)[] = [];
   private flushes: (() => void)[] = [];
   private finalTasks: (() => void)[] = [];

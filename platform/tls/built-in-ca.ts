@@ -4,7 +4,7 @@
  */
 import { createPrivateKey, generateKeyPairSync, X509Certificate, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
-import { writeCertificate } from './certificate-writer.js';
+import { encodeCertificate } from './certificate-encoder.js';
 
 /** A certificate and its private key, both in PEM format. */
 export interface CertificateWithKey {
@@ -30,7 +30,7 @@ export function createCa(name: string, now: number): CertificateWithKey {
   const subject = name.slice(0, maxNameLength);
   const times = { from: now - backdateMs, to: now + caValidityDays * dayMs };
   const contents = { subject, issuer: subject, publicKey, issuerKey: publicKey, ...times, names: null };
-  return { cert: writeCertificate(contents, privateKey), key: toPem(privateKey) };
+  return { cert: encodeCertificate(contents, privateKey), key: toPem(privateKey) };
 }
 
 /** Issues a serving certificate for `names`. The first name becomes its common name. */
@@ -50,7 +50,7 @@ export function issueCertificate(
     to: Math.min(now + serverValidityDays * dayMs, Date.parse(issuer.validTo)),
     names,
   };
-  return { cert: writeCertificate(contents, createPrivateKey(ca.key)), key: toPem(privateKey) };
+  return { cert: encodeCertificate(contents, createPrivateKey(ca.key)), key: toPem(privateKey) };
 }
 
 /**

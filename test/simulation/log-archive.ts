@@ -9,7 +9,7 @@ import type { Version } from '../../core/protocol/model/operation.js';
 import { LogArchiveSupervisor } from '../../node/backup/log/log-archive-host.js';
 import type { LogArchiverReport, LogArchiverCommand } from '../../node/backup/log/log-archive-ipc.js';
 import type { BackupHandlers } from '../../node/ports.js';
-import { unpackGroups } from '../../node/storage/entry-batch.js';
+import { unpackEntryGroups } from '../../node/storage/entry-batch.js';
 import type { LogArchiveSpec } from '../../operator/backup/log-archive-runner.js';
 import { createLogger } from '../../platform/logger.js';
 import type { SimulatedProcess } from './machine.js';
@@ -137,7 +137,7 @@ class SimulatedChild {
         this.run = message.location.run;
         return;
       case 'entries':
-        for (const { partition, entries } of unpackGroups(new Uint8Array(message.packed).buffer))
+        for (const { partition, entries } of unpackEntryGroups(new Uint8Array(message.packed).buffer))
           for (const { epoch, seq } of entries) this.entries.push({ partition, epoch, seq });
         return this.output({ type: 'taken', bytes: message.packed.length });
       case 'seal':

@@ -4,7 +4,7 @@
  */
 import { defaultLimits, type Limits } from '../../core/limits.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
-import { recordIdOf } from '../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../node/replica/idempotency-lookup.js';
 import type { World } from './world.js';
 
 const pollIntervalMs = 50;
@@ -51,7 +51,7 @@ export class RetryWindow {
   recordRequest(operation: WriteOperation, key: string): void {
     const { idempotencyKey } = operation;
     if (idempotencyKey === '' || this.requests.has(idempotencyKey)) return;
-    this.idempotencyKeys.set(recordIdOf(operation), idempotencyKey);
+    this.idempotencyKeys.set(idempotencyRecordIdOf(operation), idempotencyKey);
     this.requests.set(idempotencyKey, { key, requestedAt: this.awakeMs });
   }
 

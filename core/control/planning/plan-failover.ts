@@ -10,7 +10,7 @@ import {
 } from '../../ring/ring-record.js';
 import {
   hasQuorum,
-  isCorrupt,
+  isReplicaCorrupt,
   rankLeaderCandidates,
   countPrimariesPerWorker,
   type PlannerInput,
@@ -193,7 +193,7 @@ function failoverTask(
   const excluded = new Set(state.excluded(partition));
   if (cause.leaveOut) excluded.add(record.primary.id);
   const ordered = rankLeaderCandidates(view, partition, initialMembers ?? record.voters, loads);
-  const keep = cause.keepPrimary && !isCorrupt(view, partition, record.primary.id);
+  const keep = cause.keepPrimary && !isReplicaCorrupt(view, partition, record.primary.id);
   const preferred = keep ? [record.primary.id, ...ordered] : ordered;
   const kind = record.epoch === 0 ? 'first' : 'failover';
   const { reason, replacement } = cause;

@@ -12,8 +12,8 @@ import {
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
-  isCorrupt,
-  isHealthy,
+  isReplicaCorrupt,
+  isPartitionHealthy,
   isCaughtUp,
   rankLeaderCandidates,
   countPrimariesPerWorker,
@@ -81,7 +81,7 @@ function handoverReason(view: PlannerInput, partition: number, record: Partition
   if (worker.expected.desiredState === 'remove' && isRuleEnabled('leader-stays-voter'))
     return `${id} is being removed`;
   if (isOnlyPrimaryFull(view, record)) return `the disk of ${id} is full or not writable`;
-  if (isCorrupt(view, partition, id)) return `its replica on ${id} is corrupt`;
+  if (isReplicaCorrupt(view, partition, id)) return `its replica on ${id} is corrupt`;
   const desired = view.desired?.[partition]?.voters;
   const isLastSurplus =
     isRuleEnabled('leader-stays-voter') &&
@@ -128,7 +128,7 @@ function bestTarget(
       voter.id !== record.primary.id &&
       isWorkerUp(view.workers.get(voter.id), voter) &&
       isEligibleForRole(view.workers.get(voter.id)) &&
-      !isCorrupt(view, partition, voter.id) &&
+      !isReplicaCorrupt(view, partition, voter.id) &&
       isCaughtUp(report, voter),
   );
   const staying = caughtUp.filter((voter) => desired.includes(voter.id));
@@ -144,7 +144,7 @@ function balanceTarget(
 ): ReplicaIdentity | null {
   const desired = view.desired?.[partition];
   if (desired === undefined || desired.primary === record.primary.id) return null;
-  if (record.learners.length > 0 || !isHealthy(view, partition)) return null;
+  if (record.learners.length > 0 || !isPartitionHealthy(view, partition)) return null;
   if (record.voters.some(({ id }) => isNewlyFull(view, id))) return null;
   if (countVotersWithSpace(view, record.voters) < commitQuorum(record.voters.length)) return null;
   const target = record.voters.find((voter) => voter.id === desired.primary);

@@ -13,7 +13,7 @@ import {
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
   hasQuorum,
-  isHealthy,
+  isPartitionHealthy,
   isCaughtUp,
   liveVoters,
   servingPrimaryReport,
@@ -110,14 +110,14 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   const leaving = lost ?? leavingVoter(view, record, desired);
   const joining = joiningWorker(view, record, desired, lost);
   if (joining !== null) {
-    if (lost === undefined && (view.unsettled || !isHealthy(view, partition))) return null;
+    if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
     if (leaving === null && !mayGrow(view, record)) return null;
     return { reason, lost: lost !== undefined, leaving, joining };
   }
   // Without a joining worker, remove a voter only if there are more than the replication factor.
   if (leaving === null || view.unsettled || record.voters.length <= view.record.replicationFactor)
     return null;
-  return isHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
+  return isPartitionHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
 }
 
 /**
@@ -284,7 +284,7 @@ function mayGrow(view: PlannerInput, record: PartitionRecord): boolean {
  * Returns whether a planned reconfiguration may start. It must neither remove the primary nor add more voters
  * than desired.
  */
-export function canStartTask(view: PlannerInput, task: ReconfigurationTask): boolean {
+export function canStartReplacement(view: PlannerInput, task: ReconfigurationTask): boolean {
   const record = view.record.partitions[task.partition];
   const replacement = task.replacement;
   if (record === undefined || replacement === null) return true;

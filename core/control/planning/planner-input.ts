@@ -96,19 +96,19 @@ export function isCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): bo
  * Returns whether a worker has reported a corrupt row in its replica of the partition. Such a replica should
  * not become the primary until a snapshot transfer has repaired it.
  */
-export function isCorrupt(view: PlannerInput, partition: number, id: WorkerId): boolean {
+export function isReplicaCorrupt(view: PlannerInput, partition: number, id: WorkerId): boolean {
   return view.workers.get(id)?.replicas.get(partition)?.corrupt === true;
 }
 
 /** Returns whether every voter is up, free of corruption, and in sync with a serving primary. */
-export function isHealthy(view: PlannerInput, partition: number): boolean {
+export function isPartitionHealthy(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   const report = servingPrimaryReport(view, partition);
   if (record === undefined || report === null) return false;
   return record.voters.every(
     (voter) =>
       isWorkerUp(view.workers.get(voter.id), voter) &&
-      !isCorrupt(view, partition, voter.id) &&
+      !isReplicaCorrupt(view, partition, voter.id) &&
       (voter.id === record.primary.id || isCaughtUp(report, voter)),
   );
 }
@@ -124,7 +124,8 @@ export function rankLeaderCandidates(
   loads: ReadonlyMap<WorkerId, number>,
 ): WorkerId[] {
   const desired = view.desired?.[partition]?.primary;
-  const isGood = (id: WorkerId) => isEligibleForRole(view.workers.get(id)) && !isCorrupt(view, partition, id);
+  const isGood = (id: WorkerId) =>
+    isEligibleForRole(view.workers.get(id)) && !isReplicaCorrupt(view, partition, id);
   const cost = (id: WorkerId) =>
     (isGood(id) ? 0 : 1_000_000) + (id === desired ? -0.5 : 0) + (loads.get(id) ?? 0);
   return voters.map((voter) => voter.id).sort((a, b) => cost(a) - cost(b) || (a < b ? -1 : 1));

@@ -15,7 +15,7 @@ import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
 import { planStorageCleanup } from './plan-storage-cleanup.js';
 import { planHandovers } from './plan-rebalance.js';
-import { canStartTask, planReplacements } from './plan-replacement.js';
+import { canStartReplacement, planReplacements } from './plan-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 
 const replacementsMax = 8;
@@ -76,7 +76,7 @@ export class Planner {
       reconfigurations.batches.length < maxConcurrentBatches;
     if (mayBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
     if (mayBegin('replace')) {
-      const startable = replacements.tasks.filter((task) => canStartTask(view, task));
+      const startable = replacements.tasks.filter((task) => canStartReplacement(view, task));
       this.start(startable.slice(0, replacementsMax), record, now);
     }
   }

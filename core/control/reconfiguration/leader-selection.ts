@@ -53,7 +53,7 @@ export type LeaderSelection =
 
 export function selectLeader(input: LeaderSelectionInput): LeaderSelection {
   const { record, excluded } = input;
-  const counted = eligibleResponses(input);
+  const counted = eligibleFenceResponses(input);
   const quorum = isRuleEnabled('fence-before-selection') ? requiredResponseCount(record) : 1;
   if (counted.length < quorum) {
     const lostData = input.responses.some((response) => hasLostData(response, input));
@@ -91,7 +91,7 @@ export function requiredResponseCount(record: PartitionRecord): number {
 }
 
 /** Returns the responses that count towards the quorum. */
-export function eligibleResponses(input: LeaderSelectionInput): FenceResponse[] {
+export function eligibleFenceResponses(input: LeaderSelectionInput): FenceResponse[] {
   return input.responses.filter((response) => ineligibleReason(response, input) === '');
 }
 

@@ -11,7 +11,7 @@ import { hasIdentity, type ReplicaIdentity, type RingRecord, type WorkerId } fro
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
   selectLeader,
-  eligibleResponses,
+  eligibleFenceResponses,
   requiredResponseCount,
   explainNoLeader,
   type FenceResponse,
@@ -229,7 +229,7 @@ export class Reconfiguration {
     for (const item of this.inState('fencing')) {
       const responses = [...item.responses.values()];
       const input = { epoch: this.epoch, record: item.base, responses, ...item.task };
-      const counted = eligibleResponses(input);
+      const counted = eligibleFenceResponses(input);
       if (counted.length >= requiredResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
       const late = this.isLate(item, now);

@@ -53,7 +53,7 @@ export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory
  * Returns the ring with the desired members and replication factor, or null if nothing needs to change. A
  * worker that still has a replica remains a member.
  */
-export function withMembers(
+export function withDesiredMembers(
   record: RingRecord,
   workers: WorkerDirectory,
   replicationFactor: number,
@@ -85,7 +85,7 @@ export function withMembers(
  * Returns whether a worker that has just made contact should be reported as back from a failure. Returns
  * false while the cluster is bootstrapping, and for a worker that is joining for the first time.
  */
-export function hasRecovered(worker: WorkerRecord, record: RingRecord | null): boolean {
+export function isBackFromFailure(worker: WorkerRecord, record: RingRecord | null): boolean {
   if (worker.deadAt === null || record === null) return false;
   return worker.missed || replicaHostingWorkers(record).has(worker.id);
 }

@@ -49,7 +49,7 @@ export class RingBootstrap {
   step(workers: WorkerDirectory, seen: HighestReportedCounters, now: number): BootstrapStep {
     const expected = workers.all().filter((worker) => worker.expected !== null);
     const known = expected.filter((worker) => worker.complete && worker.liveness === 'alive');
-    if (workers.all().some(hasData)) return { type: 'recover' };
+    if (workers.all().some(hasRingOrLogEntries)) return { type: 'recover' };
     // Promises without a ring or data indicate an aborted earlier bootstrap. Every worker must then report
     // that it has no data.
     const wasInterrupted = workers.all().some((worker) => worker.replicas.size > 0);
@@ -75,7 +75,7 @@ export class RingBootstrap {
 }
 
 /** Returns whether the worker has a ring or any log entries. */
-export function hasData(worker: WorkerRecord): boolean {
+export function hasRingOrLogEntries(worker: WorkerRecord): boolean {
   return worker.ringVersion > 0 || [...worker.replicas.values()].some((replica) => replica.lastSeq > 0);
 }
 

@@ -8,7 +8,7 @@ import { latestFormat } from '../../ring/data-format.js';
 import { hasIdentity, minRollbackVersion, sameIdentity, type RingRecord } from '../../ring/ring-record.js';
 import type { ClusterTopology } from './ring-bootstrap.js';
 import { allSupportLatestFormat } from './format-gate.js';
-import { withMembers } from './membership.js';
+import { withDesiredMembers } from './membership.js';
 import {
   dataLossConfirmedEvent,
   findUnconfirmedDataLoss,
@@ -53,10 +53,10 @@ export class RingEdits {
   updateMembers(record: RingRecord): void {
     const { workers } = this;
     const { replicationFactor } = this.topology;
-    if (this.membersChanging || withMembers(record, workers, replicationFactor) === null) return;
+    if (this.membersChanging || withDesiredMembers(record, workers, replicationFactor) === null) return;
     this.membersChanging = true;
     this.updater.queue({
-      apply: (current) => withMembers(current, workers, replicationFactor),
+      apply: (current) => withDesiredMembers(current, workers, replicationFactor),
       done: (outcome, _record, now) => {
         this.membersChanging = false;
         if (outcome === 'swapped') this.dependencies.changed(now);

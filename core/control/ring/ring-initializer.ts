@@ -7,7 +7,7 @@ import type { WorkerReportOf } from '../../protocol/messages/control-message.js'
 import type { Limits } from '../../limits.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { dataLossConfirmedEvent, type UnconfirmedDataLoss } from '../planning/unsafe-recovery.js';
-import { RingBootstrap, hasData, type ClusterTopology } from './ring-bootstrap.js';
+import { RingBootstrap, hasRingOrLogEntries, type ClusterTopology } from './ring-bootstrap.js';
 import type { EffectEmitter } from '../control-event.js';
 import type { RingUpdater } from './ring-updater.js';
 import { RestoredRingBuilder } from './restored-ring-builder.js';
@@ -86,7 +86,7 @@ export class RingInitializer {
     const { updater, workers, fromBackup } = this;
     this.restoreFailure = undefined;
     if (!updater.quiet) return 'the ring store';
-    if (fromBackup !== null && updater.outdated === null && !workers.all().some(hasData)) {
+    if (fromBackup !== null && updater.outdated === null && !workers.all().some(hasRingOrLogEntries)) {
       const found = fromBackup.step(now, wall);
       if (found.type === 'create') return this.write(found.record, noneAdopted, now);
       this.restoreFailure = found.failure;

@@ -19,7 +19,7 @@ import {
   type WorkerId,
 } from '../../ring/ring-record.js';
 import {
-  isMoving,
+  isPartitionMoving,
   partitionState,
   formatPartitionCount,
   buildClusterStatus,
@@ -159,7 +159,7 @@ function partitionSnapshots(
     state: planned.some((batch) => batch.isReconfiguring(partition))
       ? stateWhilePaused(view, record)
       : stateOf(view, record, partition),
-    moving: isMoving(view, partition),
+    moving: isPartitionMoving(view, partition),
     epoch: record.epoch,
     primary: indexOf(record.primary),
     voters: record.voters.map(indexOf),

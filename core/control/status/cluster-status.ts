@@ -16,7 +16,7 @@ import {
 } from '../../ring/ring-record.js';
 import { isFullyReplicated } from './settling-partitions.js';
 import { voterLossReason } from '../planning/plan-replacement.js';
-import { hasQuorum, isHealthy, type PlannerInput } from '../planning/planner-input.js';
+import { hasQuorum, isPartitionHealthy, type PlannerInput } from '../planning/planner-input.js';
 import {
   findUnconfirmedDataLoss,
   type UnconfirmedDataLoss,
@@ -160,7 +160,7 @@ export function partitionState(view: PlannerInput, partition: number): Partition
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0 || !hasQuorum(view, record)) return 'withoutQuorum';
   if (view.unavailableReason(partition) !== '') return 'withoutQuorum';
-  const isFull = record.voters.length >= view.record.replicationFactor && isHealthy(view, partition);
+  const isFull = record.voters.length >= view.record.replicationFactor && isPartitionHealthy(view, partition);
   return isFull ? 'fullyReplicated' : 'underReplicated';
 }
 
@@ -170,7 +170,7 @@ function countIntactVoters(view: PlannerInput, record: PartitionRecord): number 
 }
 
 /** Returns whether the partition is being reconfigured or is building a new replica. */
-export function isMoving(view: PlannerInput, partition: number): boolean {
+export function isPartitionMoving(view: PlannerInput, partition: number): boolean {
   return view.isBusy(partition) || (view.record.partitions[partition]?.learners.length ?? 0) > 0;
 }
 
@@ -194,7 +194,7 @@ function partitionCounts(view: PlannerInput): PartitionCounts {
     counts.total += 1;
     if (record.epoch > 0 && countIntactVoters(view, record) < safeReplicationFactor)
       counts.lowReplicationFactor += 1;
-    if (isMoving(view, partition)) counts.moving += 1;
+    if (isPartitionMoving(view, partition)) counts.moving += 1;
     const state = partitionState(view, partition);
     counts[state] += 1;
     const settles =

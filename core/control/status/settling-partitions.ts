@@ -6,8 +6,8 @@
  * really is under-replicated.
  */
 import {
-  isCorrupt,
-  isHealthy,
+  isReplicaCorrupt,
+  isPartitionHealthy,
   liveVoters,
   servingPrimaryReport,
   type PlannerInput,
@@ -33,7 +33,7 @@ export class SettlingPartitionTracker {
   update(view: PlannerInput): void {
     this.settleMs = settleHeartbeats * view.limits.heartbeatIntervalMs;
     for (const partition of view.record.partitions.keys()) {
-      if (isHealthy(view, partition)) this.outOfSyncSince.delete(partition);
+      if (isPartitionHealthy(view, partition)) this.outOfSyncSince.delete(partition);
       else if (!isFullyReplicated(view, partition)) this.outOfSyncSince.set(partition, -Infinity);
       else if (!this.outOfSyncSince.has(partition)) this.outOfSyncSince.set(partition, view.now);
       if (view.isBusy(partition) || servingPrimaryReport(view, partition) !== null)
@@ -62,5 +62,5 @@ export function isFullyReplicated(view: PlannerInput, partition: number): boolea
   if (record === undefined || record.epoch === 0) return false;
   if (record.voters.length < view.record.replicationFactor) return false;
   if (liveVoters(view, record).length < record.voters.length) return false;
-  return record.voters.every(({ id }) => !isCorrupt(view, partition, id));
+  return record.voters.every(({ id }) => !isReplicaCorrupt(view, partition, id));
 }

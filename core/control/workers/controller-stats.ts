@@ -11,7 +11,7 @@ import type {
 } from '../reconfiguration-task.js';
 import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
 
-export const commandKinds = [
+export const reconfigurationKinds = [
   'first',
   'failover',
   'move',

@@ -17,7 +17,7 @@ import { list, positionCodec, struct, u32, stringEnum, type Decoded } from '../w
 export const emptyLogPosition: Version = { epoch: 0, seq: 0 };
 
 /** A request for the committed entries of one partition. */
-export interface ChangesRead {
+export interface ChangeFeedReadRequest {
   /** Read the entries after this position. Null requests only the current end of the log. */
   after: Version | null;
   bytesMax: number;

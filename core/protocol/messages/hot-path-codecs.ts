@@ -6,7 +6,7 @@
 import {
   consistencyCodec,
   detailTextCodec,
-  entriesMax,
+  maxEntriesPerMessage,
   entryBytesCodec,
   keyCodec,
   notAppliedReasonCodec,
@@ -54,8 +54,8 @@ export const appendCodec: Codec<PeerMessageOf<'append'>> = {
     putTime(view, at + 42, message.sentAt);
     view.setUint8(at + 50, message.wantsLease ? 1 : 0);
     writer.at = at + appendHeadBytes;
-    if (entries.length > entriesMax)
-      throw new WireError(`${entries.length} items exceed the limit of ${entriesMax}`);
+    if (entries.length > maxEntriesPerMessage)
+      throw new WireError(`${entries.length} items exceed the limit of ${maxEntriesPerMessage}`);
     u32.write(writer, entries.length);
     for (const entry of entries) entryBytesCodec.write(writer, entry);
   },
@@ -79,7 +79,7 @@ export const appendCodec: Codec<PeerMessageOf<'append'>> = {
 
 function readEntries(reader: Reader): Uint8Array[] {
   const count = u32.read(reader);
-  if (count > entriesMax || count > reader.left)
+  if (count > maxEntriesPerMessage || count > reader.left)
     throw new WireError(`item count ${count} exceeds the limit or the remaining input`);
   const entries: Uint8Array[] = [];
   for (let index = 0; index < count; index += 1) entries.push(entryBytesCodec.read(reader));

@@ -6,7 +6,7 @@ import { serializedPolicyCodec } from './access-policy-message.js';
 import {
   consistencyCodec,
   detailTextCodec,
-  entriesMax,
+  maxEntriesPerMessage,
   entryBytesCodec,
   identifierCodec,
   keyCodec,
@@ -60,7 +60,7 @@ const append = struct({
    * True if the leader requests a read lease. Always false after it has released its leases in this epoch.
    */
   wantsLease: boolean,
-  entries: list(entryBytesCodec, entriesMax),
+  entries: list(entryBytesCodec, maxEntriesPerMessage),
 });
 
 /**
@@ -121,7 +121,7 @@ const sync = struct({
   epoch: positionCodec,
   cutTo: positionCodec,
   previousSeq: positionCodec,
-  entries: list(entryBytesCodec, entriesMax),
+  entries: list(entryBytesCodec, maxEntriesPerMessage),
   last: boolean,
   epochStarts: epochStartsCodec,
   snapshotNumber: positionCodec,

@@ -91,7 +91,7 @@ export function resumePositionAfter({ key, version }: RangeRow, isReverse: boole
  * Truncates the result of a range read to `limit` rows and `bytesMax` bytes of values. The first row is kept
  * regardless of its size.
  */
-export function truncateChunk(
+export function truncateRangeChunk(
   part: RangeChunk,
   limit: number,
   bytesMax: number,

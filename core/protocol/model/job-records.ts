@@ -21,11 +21,11 @@ export interface JobRecord extends Omit<ExpiryRecord, 'owner'> {
    * The parameters of the job's current claim. Null if the job is not claimed, or was claimed through a
    * worker of release 0.2.0.
    */
-  delivery: Delivery | null;
+  delivery: JobDelivery | null;
 }
 
 /** The parameters of the claim that delivered a job. They decide what happens if the attempt fails. */
-export interface Delivery {
+export interface JobDelivery {
   /** Length of the queue name, which is a prefix of the job's key. */
   queueBytes: number;
   policy: RetryPolicy;
@@ -69,6 +69,6 @@ export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): 
  * Returns whether a job's record marks it as delayed, as opposed to claimed by a consumer. Returns false for
  * records of release 0.2.0, which does not distinguish the two.
  */
-export function isDelay({ owner: extra }: ExpiryRecord): boolean {
+export function isJobDelayRecord({ owner: extra }: ExpiryRecord): boolean {
   return extra?.includes(' ') === false;
 }

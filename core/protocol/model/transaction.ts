@@ -175,7 +175,7 @@ export function observedKeys({ conditions, operations, reads }: Transaction): Ui
  * both deletes a key and reads one of its dependent keys. A separate outcome would be clearer, but release
  * 0.2.0 could not decode it.
  */
-export const observesDependentMarker = 1;
+export const readsDeletedDependentCode = 1;
 
 /** Returns the keys that an operation on a job reads, other than the job, its TTL and its claim. */
 export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {

@@ -21,7 +21,7 @@ export interface EntryChange {
 }
 
 /** Maximum size of a transaction result that is stored for retries, in bytes. */
-export const resultBytesMax = 64 * 1024;
+export const maxStoredResultBytes = 64 * 1024;
 
 /**
  * Maximum number of key changes in one log entry. Each operation of a transaction changes its own key and up
@@ -40,12 +40,12 @@ const packed = struct({
     }),
     changesMax,
   ),
-  result: bytes(resultBytesMax),
+  result: bytes(maxStoredResultBytes),
 });
 
 /**
  * Encodes the value of a multi-change entry. Each key may occur only once. A result larger than
- * `resultBytesMax` is omitted.
+ * `maxStoredResultBytes` is omitted.
  */
 export function packChanges(
   changes: readonly Omit<EntryChange, 'version'>[],
@@ -53,7 +53,7 @@ export function packChanges(
 ): Uint8Array {
   return encode(packed, {
     changes: changes.map(({ kind, ...change }) => ({ ...change, isDelete: kind === 'delete' })),
-    result: result.length > resultBytesMax ? new Uint8Array(0) : result,
+    result: result.length > maxStoredResultBytes ? new Uint8Array(0) : result,
   });
 }
 

@@ -8,7 +8,7 @@ import { ascii, bytes, list, optional, positionCodec, struct, u16, stringEnum } 
  */
 export const messageBytesMax = 24 * 1024 * 1024;
 /** Maximum number of log entries in one message. */
-export const entriesMax = 65_536;
+export const maxEntriesPerMessage = 65_536;
 export const identifierCodec = ascii(128);
 /** Codec for the most recent boots of a local store, ending with the current one. */
 export const bootHistoryCodec = list(

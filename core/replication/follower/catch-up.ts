@@ -18,10 +18,10 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import { resetLogTimeFromEntry, resetLogTime } from '../state/log-time.js';
 import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
 import {
-  bytesUpTo,
+  entryBytesUpTo,
   releaseApplied,
   type IncomingSnapshot,
-  type ReceiverState,
+  type FollowerSyncState,
   type Replica,
 } from '../state/replica.js';
 
@@ -38,7 +38,7 @@ function newReceiver(
   leader: WorkerId,
   now: number,
   snapshot: IncomingSnapshot | null,
-): ReceiverState {
+): FollowerSyncState {
   const gathered: Entry[] = [];
   return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, snapshot };
 }
@@ -101,7 +101,7 @@ export class FollowerCatchUp {
     this.sendReport(replica, receiver);
   }
 
-  private sendReport(replica: Replica, receiver: ReceiverState): void {
+  private sendReport(replica: Replica, receiver: FollowerSyncState): void {
     receiver.reported = true;
     const { durable } = replica.log;
     const staged = receiver.snapshot?.staged === true ? receiver.snapshot : null;
@@ -136,7 +136,7 @@ export class FollowerCatchUp {
   private receiverFor(
     from: WorkerId,
     message: { partition: number; epoch: number },
-  ): { replica: Replica; receiver: ReceiverState } | null {
+  ): { replica: Replica; receiver: FollowerSyncState } | null {
     const replica = this.context.replicas.get(message.partition);
     const receiver = replica?.receiver ?? null;
     if (replica === undefined || receiver === null || replica.stalled || replica.deleting) return null;
@@ -158,7 +158,7 @@ export class FollowerCatchUp {
     const entries = this.parseEntries(message, expected);
     if (entries === null) return;
     receiver.progressAt = this.context.now;
-    const bytes = bytesUpTo(Infinity, entries);
+    const bytes = entryBytesUpTo(Infinity, entries);
     receiver.gatheredBytes += bytes;
     this.context.stats.catchUpBytesReceived += bytes;
     receiver.gathered.push(...entries);
@@ -195,7 +195,7 @@ export class FollowerCatchUp {
   /** Installs the buffered entries. A single log command makes the log match the leader's. */
   private installSync(
     replica: Replica,
-    receiver: ReceiverState,
+    receiver: FollowerSyncState,
     leaderStarts: EpochStart[],
     snapshot: IncomingSnapshot | null,
   ): void {
@@ -304,7 +304,7 @@ export class FollowerCatchUp {
   private receiverWithin(
     from: WorkerId,
     message: { partition: number; epoch: number },
-  ): { replica: Replica; receiver: ReceiverState } | null {
+  ): { replica: Replica; receiver: FollowerSyncState } | null {
     const replica = this.context.replicas.get(message.partition);
     if (replica?.log.durable.syncedEpoch !== message.epoch || replica.promisedEpoch > message.epoch)
       return null;
@@ -314,7 +314,7 @@ export class FollowerCatchUp {
     return { replica, receiver: replica.receiver };
   }
 
-  private pull(replica: Replica, receiver: ReceiverState, snapshot: IncomingSnapshot): void {
+  private pull(replica: Replica, receiver: FollowerSyncState, snapshot: IncomingSnapshot): void {
     snapshot.pullAt = Infinity;
     this.context.send(receiver.leader, {
       type: 'snapshotPull',
@@ -373,7 +373,7 @@ export class FollowerCatchUp {
    * Declines a snapshot for lack of disk space. Requesting an out-of-sequence chunk makes the leader abort
    * the transfer immediately.
    */
-  private declineSnapshot(replica: Replica, receiver: ReceiverState, snapshot: IncomingSnapshot): void {
+  private declineSnapshot(replica: Replica, receiver: FollowerSyncState, snapshot: IncomingSnapshot): void {
     replica.snapshotRetryAt = this.context.now + diskFullBackoffMs;
     this.pull(replica, receiver, { ...snapshot, nextChunk: snapshot.nextChunk + 2 });
   }

@@ -14,7 +14,7 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import type { FollowerCatchUp } from './catch-up.js';
 import { resetLogTimeFromEntry } from '../state/log-time.js';
 import {
-  bytesUpTo,
+  entryBytesUpTo,
   recordCaughtUp,
   recordLeaseGrant,
   recordLeaderCommit,
@@ -117,7 +117,7 @@ export class LogReceiver {
       this.context.recordEntry(entry);
     }
     resetLogTimeFromEntry(this.context, replica, entries.at(-1));
-    this.context.stats.catchUpBytesReceived += bytesUpTo(message.commitSeq, entries);
+    this.context.stats.catchUpBytesReceived += entryBytesUpTo(message.commitSeq, entries);
     const { lastSeq } = replica.log;
     const { epoch } = message;
     this.context.persist(

@@ -5,7 +5,7 @@
 import {
   emptyLogPosition,
   type ChangesOutcome,
-  type ChangesRead,
+  type ChangeFeedReadRequest,
 } from '../../protocol/messages/change-feed-message.js';
 import type { Entry } from '../../protocol/wire/entry.js';
 import type { HistoryReadOutcome, HistoryRead } from '../../protocol/messages/history.js';
@@ -39,7 +39,7 @@ export class ChangeFeedReader {
     private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, leader: Leader, read: ChangesRead, done: ChangesCallback): void {
+  read(replica: Replica, leader: Leader, read: ChangeFeedReadRequest, done: ChangesCallback): void {
     const { log } = replica;
     const { after } = read;
     if (after === null) return this.readEnd(replica, leader, done);
@@ -118,7 +118,7 @@ export class ChangeFeedReader {
   private respondWithEntries(
     after: Version,
     found: Entry[],
-    { bytesMax }: ChangesRead,
+    { bytesMax }: ChangeFeedReadRequest,
     done: ChangesCallback,
   ): void {
     const entries = takeEntriesWithin(found, bytesMax);

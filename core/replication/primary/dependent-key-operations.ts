@@ -56,12 +56,12 @@ export function blockingOwners(outcome: WriteOutcome): readonly BlockingOwner[] 
  * Returns whether a key has dependent keys. `marker` is the internal row that exists for every key with
  * dependents.
  */
-export function isOwner(marker: Row | null): boolean {
+export function hasDependentKeys(marker: Row | null): boolean {
   return marker !== null && isRuleEnabled('dependents-deleted-first');
 }
 
 /** Returns whether `key` currently depends on one of `owners`. */
-export function dependsOnAny(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
+export function dependsOnAnyOwner(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
   const owner = currentExpiry(of(key), of(expiryRecordKey(key)))?.owner;
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }

@@ -10,7 +10,7 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import { findLastCommonPosition } from './divergence.js';
 import type { Leader, FollowerProgress } from '../state/leader.js';
 import { epochStartsMax } from '../state/partition-log.js';
-import { bytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
+import { entryBytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
 
 const partBytes = 1024 * 1024;
 
@@ -162,7 +162,7 @@ export class LogReconciler {
   ): void {
     const previousSeq = job.sentSeq;
     job.sentSeq += entries.length;
-    const bytes = bytesUpTo(Infinity, entries);
+    const bytes = entryBytesUpTo(Infinity, entries);
     job.bytes += bytes;
     this.context.stats.catchUpBytesSent += bytes;
     const last = job.sentSeq >= job.throughSeq;

@@ -11,7 +11,7 @@ import { fullyReplicatedSeq } from '../table/applier.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext, PeerState } from '../state/replica-context.js';
 import type { Leader, FollowerProgress } from '../state/leader.js';
-import { bytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
+import { entryBytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
 import { recordLag } from '../state/replica-lag.js';
 import type { WriteHandler } from './writes.js';
 
@@ -107,7 +107,7 @@ export class LogSender {
   private sendable(replica: Replica, progress: FollowerProgress, waiting: Entry[]): Entry[] {
     const bytesMax = progress.refusedEntries ? probeEntriesBytesMax : messageEntriesBytesMax;
     const entries = takeEntriesWithin(waiting, bytesMax);
-    const bytes = bytesUpTo(Infinity, entries);
+    const bytes = entryBytesUpTo(Infinity, entries);
     return bytes < largeValueThresholdBytes || this.mayTake(replica, progress, bytes) ? entries : [];
   }
 
@@ -127,7 +127,7 @@ export class LogSender {
   sendAppend(replica: Replica, leader: Leader, progress: FollowerProgress, entries: Entry[]): void {
     const previousSeq = progress.nextSeq - 1;
     progress.nextSeq += entries.length;
-    this.context.stats.catchUpBytesSent += bytesUpTo(replica.log.commitSeq, entries);
+    this.context.stats.catchUpBytesSent += entryBytesUpTo(replica.log.commitSeq, entries);
     progress.sentAt = this.context.now;
     progress.sentCommitSeq = replica.log.commitSeq;
     leader.round += 1;

@@ -18,7 +18,7 @@ import {
   attemptsKey,
   attemptsExpiryName,
   attemptsRetentionMs,
-  isDelay,
+  isJobDelayRecord,
   parseJobRecord,
   toExpiryRecord,
   type JobRecord,
@@ -124,7 +124,7 @@ export function renewClaim(
   { logTime }: EvaluationContext,
 ): Change[] | null {
   const held = currentExpiry(current, state.of(claimKey(job)));
-  if (held === null || isDelay(held)) return null;
+  if (held === null || isJobDelayRecord(held)) return null;
   const at = Math.max(held.at, Math.ceil(logTime) + ttlMs);
   return replaceExpiry(claimExpiryName(job), held, { ...held, at, ttlMs });
 }

@@ -6,7 +6,7 @@ import type { KeyRange } from '../../protocol/model/key-range.js';
 import { findKeyChange, type EntryChange } from '../../protocol/wire/entry-changes.js';
 import { toKeyString, type Entry } from '../../protocol/wire/entry.js';
 import {
-  truncateChunk,
+  truncateRangeChunk,
   type RangeChunk,
   type RangeRead,
   type RangeRow,
@@ -14,7 +14,7 @@ import {
 } from '../../protocol/messages/range-read.js';
 
 /** The latest and the oldest committed but unapplied entries of one key. */
-export interface RecentKey {
+export interface UnappliedKeyEntries {
   newest: Entry;
   oldest: Entry;
 }
@@ -35,7 +35,7 @@ export function rangePredicate({ start, end }: KeyRange): (key: string) => boole
  */
 export function mergeRange(
   table: TableRange,
-  recent: ReadonlyMap<string, RecentKey>,
+  recent: ReadonlyMap<string, UnappliedKeyEntries>,
   read: RangeRead,
 ): RangeChunk {
   const isRead = isReadPart(table, read);
@@ -50,7 +50,7 @@ export function mergeRange(
     isSorted = false;
   }
   const rows = isSorted ? found : sortRows(found, read.isReverse);
-  return truncateChunk({ rows, count: 0, next: table.next }, read.limit, read.bytesMax, read.isReverse);
+  return truncateRangeChunk({ rows, count: 0, next: table.next }, read.limit, read.bytesMax, read.isReverse);
 }
 
 /**
@@ -65,7 +65,7 @@ function isReadPart({ next }: TableRange, { isReverse }: RangeRead): (key: strin
 
 function countOf(
   { count }: TableRange,
-  recent: ReadonlyMap<string, RecentKey>,
+  recent: ReadonlyMap<string, UnappliedKeyEntries>,
   isRead: (key: string) => boolean,
 ): number {
   let sum = count;
@@ -89,13 +89,13 @@ export interface KeyedRow {
 }
 
 export function sortRows(rows: readonly RangeRow[], isReverse: boolean): RangeRow[] {
-  return isInKeyOrder(
+  return sortKeyedRows(
     rows.map((row) => ({ row, text: toKeyString(row.key) })),
     isReverse,
   );
 }
 
-export function isInKeyOrder(named: KeyedRow[], isReverse: boolean): RangeRow[] {
+export function sortKeyedRows(named: KeyedRow[], isReverse: boolean): RangeRow[] {
   const sign = isReverse ? -1 : 1;
   named.sort((a, b) => (a.text < b.text ? -sign : a.text > b.text ? sign : 0));
   return named.map(({ row }) => row);

@@ -10,13 +10,13 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { mergeRange, rangePredicate, type RecentKey } from './range-merge.js';
+import { mergeRange, rangePredicate, type UnappliedKeyEntries } from './range-merge.js';
 import { isServing } from './read-lease.js';
 import { readableSeq, type ReadHandler } from './reads.js';
 
 export type RangeCallback = (outcome: RangeOutcome) => void;
 
-const nothingRecent: ReadonlyMap<string, RecentKey> = new Map();
+const nothingRecent: ReadonlyMap<string, UnappliedKeyEntries> = new Map();
 
 export class RangeReader {
   constructor(
@@ -49,8 +49,8 @@ function unappliedIn(
   leader: Leader,
   { range }: RangeRead,
   { appliedSeq }: TableRange,
-): Map<string, RecentKey> {
-  const recent = new Map<string, RecentKey>();
+): Map<string, UnappliedKeyEntries> {
+  const recent = new Map<string, UnappliedKeyEntries>();
   if (leader.unapplied.size === 0) return recent;
   const isInRange = rangePredicate(range);
   const throughSeq = readableSeq(replica);
@@ -78,8 +78,8 @@ function committedIn(
   replica: Replica,
   { range }: RangeRead,
   { appliedSeq }: TableRange,
-): Map<string, RecentKey> {
-  const recent = new Map<string, RecentKey>();
+): Map<string, UnappliedKeyEntries> {
+  const recent = new Map<string, UnappliedKeyEntries>();
   const isInRange = rangePredicate(range);
   for (let seq = appliedSeq + 1; seq <= replica.log.durableCommitSeq; seq += 1) {
     const entry = replica.log.unappliedAt(seq);

@@ -76,6 +76,6 @@ export function confirmingRound(leader: Leader): number {
  * Returns whether a quorum has confirmed this leader by acknowledging replication round `round` or a later
  * one.
  */
-export function isConfirmed(leader: Leader, round: number): boolean {
+export function isRoundConfirmed(leader: Leader, round: number): boolean {
   return hasQuorumWhere(leader, (progress) => progress.synced && progress.ackedRound >= round);
 }

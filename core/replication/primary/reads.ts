@@ -20,7 +20,7 @@ import { latestUnappliedSeq, type Leader, type PendingRead } from '../state/lead
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
 import { notApplied } from './admission.js';
-import { confirmingRound, stalenessMs, hasLease, isConfirmed, isServing } from './read-lease.js';
+import { confirmingRound, stalenessMs, hasLease, isRoundConfirmed, isServing } from './read-lease.js';
 
 /**
  * Placeholder cache result for a key whose latest value is in the in-memory log, so that the table need not
@@ -164,7 +164,7 @@ export class ReadHandler {
 }
 
 function isReady(replica: Replica, leader: Leader, read: PendingRead, leased: boolean): boolean {
-  return read.needSeq <= replica.log.commitSeq && (leased || isConfirmed(leader, read.round));
+  return read.needSeq <= replica.log.commitSeq && (leased || isRoundConfirmed(leader, read.round));
 }
 
 /**

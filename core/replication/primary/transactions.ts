@@ -3,7 +3,7 @@
  * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
  * atomically.
  */
-import { findKeyChange, packChanges, resultBytesMax } from '../../protocol/wire/entry-changes.js';
+import { findKeyChange, packChanges, maxStoredResultBytes } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
 import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/model/expiry.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
@@ -12,7 +12,7 @@ import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import {
   encodeTransactionResult,
   observedKeys,
-  observesDependentMarker,
+  readsDeletedDependentCode,
   maxResultValueBytes,
   type Transaction,
   type TransactionOperation,
@@ -47,10 +47,10 @@ import {
 } from './queue-operations.js';
 import {
   sealExpiredOwner,
-  dependsOnAny,
+  dependsOnAnyOwner,
   deleteDependent,
   isOwnerSealed,
-  isOwner,
+  hasDependentKeys,
   attachDependent,
   type BlockingOwner,
 } from './dependent-key-operations.js';
@@ -132,13 +132,13 @@ export function evaluateTransaction(
     encodeTransactionResult({ outcome: 'done', numbers, rows: returned });
   const result = resultWith([...jobs, ...rows]);
   const evaluated = { changes, result, needSeq: state.newestSeq, deadLettered };
-  if (jobs.length === 0 && result.length <= resultBytesMax) return evaluated;
+  if (jobs.length === 0 && result.length <= maxStoredResultBytes) return evaluated;
   // The value of a job is stored under its key. If the result is still too large to be stored for retries,
   // the reads are dropped first, then the job keys. The numbers always fit.
   const jobKeys = jobs.map((job) => ({ ...job, value: noValue }));
   let kept = resultWith([...jobKeys, ...rows]);
-  if (kept.length > resultBytesMax) kept = resultWith(jobKeys);
-  if (kept.length > resultBytesMax) kept = resultWith([]);
+  if (kept.length > maxStoredResultBytes) kept = resultWith(jobKeys);
+  if (kept.length > maxStoredResultBytes) kept = resultWith([]);
   return { ...evaluated, kept };
 }
 
@@ -151,11 +151,11 @@ export function evaluateTransaction(
 function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
   const { owners } = state;
   const deleted = owners.filter(({ dueAt }) => dueAt === null);
-  if (!observedKeys(transaction).some((key) => dependsOnAny(key, deleted, (name) => state.of(name))))
+  if (!observedKeys(transaction).some((key) => dependsOnAnyOwner(key, deleted, (name) => state.of(name))))
     return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
   const result = encodeTransactionResult({
     outcome: 'noOwner',
-    numbers: [observesDependentMarker],
+    numbers: [readsDeletedDependentCode],
     rows: [],
   });
   return { changes: [], result, needSeq: state.newestSeq };
@@ -400,7 +400,7 @@ class CurrentState {
   blockIfOwner(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {
     // Epoch 0 is a placeholder, used when the write does not need the real version.
     const version = current === null || current.version.epoch === 0 ? null : current.version;
-    if (isOwner(this.of(dependentsMarkerKey(key)))) this.owners.push({ key, version, dueAt });
+    if (hasDependentKeys(this.of(dependentsMarkerKey(key)))) this.owners.push({ key, version, dueAt });
   }
 
   /**

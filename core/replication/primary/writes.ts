@@ -11,7 +11,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { WriteCallback } from '../state/effect.js';
 import {
-  addUnapplied,
+  indexUnappliedEntry,
   latestUnappliedSeq,
   quorumSeq,
   type Leader,
@@ -96,7 +96,7 @@ export class WriteHandler {
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const part = { kind, created: current === null, contentType, value, result: null } as const;
-    addUnapplied(leader, key, this.add(replica, leader, operation, stored, part, done));
+    indexUnappliedEntry(leader, key, this.add(replica, leader, operation, stored, part, done));
     leader.queues?.wrote(key, kind === 'delete');
   }
 
@@ -139,7 +139,7 @@ export class WriteHandler {
     this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
     for (const { key, kind } of changes) {
       const text = toKeyString(key);
-      addUnapplied(leader, text, seq);
+      indexUnappliedEntry(leader, text, seq);
       leader.queues?.wrote(text, kind === 'delete');
     }
   }

@@ -18,7 +18,7 @@ import { acknowledgedPositions, type Applier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { SnapshotSender } from '../primary/snapshot-sender.js';
 import { initializeLogTime } from '../state/log-time.js';
-import { addUnapplied, setConfiguration, type Leader } from '../state/leader.js';
+import { indexUnappliedEntry, setConfiguration, type Leader } from '../state/leader.js';
 import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/model/operation.js';
@@ -159,7 +159,7 @@ export class Leadership {
     replica.log.markCommitted(leader.startSeq - 1);
     for (const entry of replica.log.tail) {
       if (entry.seq <= replica.log.appliedSeq) continue;
-      for (const key of changedKeys(entry)) addUnapplied(leader, key, entry.seq);
+      for (const key of changedKeys(entry)) indexUnappliedEntry(leader, key, entry.seq);
       const { idempotencyKey } = entryContent(entry);
       if (idempotencyKey !== '') leader.idempotency.set(recordIdScope(idempotencyKey), entry.seq);
     }

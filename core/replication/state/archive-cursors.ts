@@ -17,7 +17,7 @@ export interface ArchiveCursor {
 export const archiveRetentionBytesMax = 256 * 1024 * 1024;
 
 /** Protects the log entries after `cursor` from compaction, until the returned function is called. */
-export function retainAfter(replica: Replica, cursor: ArchiveCursor): () => void {
+export function retainLogAfterCursor(replica: Replica, cursor: ArchiveCursor): () => void {
   const cursors = (replica.archiveCursors ??= new Set());
   cursors.add(cursor);
   return () => void cursors.delete(cursor);

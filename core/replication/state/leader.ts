@@ -33,7 +33,7 @@ import type { RowCache, CacheGeneration } from './row-cache.js';
  * - `copying`: it is receiving a snapshot, because the leader's log no longer has the entries it needs.
  * - `distrusted`: it has fewer entries than it acknowledged, and receives no more.
  */
-export type ProgressState = 'unknown' | 'inSync' | 'syncing' | 'copying' | 'distrusted';
+export type FollowerReplicationState = 'unknown' | 'inSync' | 'syncing' | 'copying' | 'distrusted';
 
 /** A lag sample, which measures how long a follower takes to reach a commit position. */
 export interface LagSample {
@@ -54,7 +54,7 @@ export interface FollowerProgress {
   storeId: LocalStoreId;
   /** False for a learner, whose acknowledgements and leases never count toward a quorum. */
   voter: boolean;
-  state: ProgressState;
+  state: FollowerReplicationState;
   /** The log position that the follower has acknowledged as durable in this epoch. */
   matchSeq: number;
   /** The round of the latest acknowledgement that confirmed `matchSeq`. */
@@ -286,7 +286,7 @@ function counts(progress: FollowerProgress): boolean {
   return progress.voter || !isRuleEnabled('voters-only');
 }
 
-export function addUnapplied(leader: Leader, key: string, seq: number): void {
+export function indexUnappliedEntry(leader: Leader, key: string, seq: number): void {
   leader.unapplied.set(key, { seq, previous: leader.unapplied.get(key) ?? null });
 }
 

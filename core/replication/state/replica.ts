@@ -41,7 +41,7 @@ export interface UnresolvedWrite {
 }
 
 /** The state of a follower or learner that is syncing with the leader of `epoch`. */
-export interface ReceiverState {
+export interface FollowerSyncState {
   epoch: number;
   leader: WorkerId;
   /** True once the promise is durable and the log has been reported to the leader. */
@@ -100,7 +100,7 @@ export interface Replica {
    */
   releasedEpoch: number;
   leader: Leader | null;
-  receiver: ReceiverState | null;
+  receiver: FollowerSyncState | null;
   /**
    * True if the table is being replaced by a snapshot or dropped. The replica then serves no reads and
    * applies no entries.
@@ -235,7 +235,7 @@ export function takeEntriesWithin(entries: Entry[], bytesMax: number): Entry[] {
 }
 
 /** Returns the total size of the entries up to position `seq`, in bytes. */
-export function bytesUpTo(seq: number, entries: readonly Entry[]): number {
+export function entryBytesUpTo(seq: number, entries: readonly Entry[]): number {
   let bytes = 0;
   for (const entry of entries) {
     if (entry.seq > seq) break;
@@ -266,7 +266,7 @@ export function resetToDurable(replica: Replica): void {
  * Returns whether a replica has no timer-driven work other than a leader's heartbeats: no sync, promise or
  * request is pending, and all its followers have the whole log.
  */
-export function isIdle(replica: Replica): boolean {
+export function isReplicaIdle(replica: Replica): boolean {
   const { leader } = replica;
   if (replica.receiver !== null || replica.stalled || replica.unresolved.length > 0) return false;
   if (replica.promisedEpoch > replica.durablePromise) return false;

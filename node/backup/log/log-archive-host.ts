@@ -12,14 +12,14 @@ import type {
   LogArchiveReport,
 } from '../../../core/backup/log-archive-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import type { FeedReplicas } from '../committed-feed.js';
+import type { CommittedEntrySource } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { LogArchiveSession } from './log-archive-session.js';
-import { childStarter, type StartChild } from '../supervisor.js';
+import { createChildProcessStarter, type StartChild } from '../supervisor.js';
 
 export interface LogArchiveSupervisorOptions {
   worker: string;
-  replicas: () => FeedReplicas;
+  replicas: () => CommittedEntrySource;
   report: (controller: string, report: LogArchiveReport) => void;
   logger: Logger;
   /** Starts the archiver. Defaults to spawning a child process. */
@@ -44,7 +44,7 @@ const pollIntervalMs = 1_000;
 const maxOrphanedPolls = 600;
 /** Maximum number of sessions: one for a controller that is being replaced, and one for its successor. */
 const maxSessions = 2;
-const startArchiver = childStarter<LogArchiverReport>('log-archive');
+const startArchiver = createChildProcessStarter<LogArchiverReport>('log-archive');
 
 function repeatByTimer(intervalMs: number, run: () => void): () => void {
   const timer = setInterval(run, intervalMs);

@@ -9,7 +9,7 @@ export type LogArchiveLocation = Pick<
 
 export type LogArchiverCommand =
   | { type: 'begin'; location: LogArchiveLocation; worker: string }
-  /** Committed entries, encoded by `packGroups`. */
+  /** Committed entries, encoded by `packEntryGroups`. */
   | { type: 'entries'; packed: Uint8Array }
   /** The child must close the current file and upload it. */
   | { type: 'seal' }

@@ -10,7 +10,7 @@ import type {
   LogArchiveReport,
   LogArchiveReportOf,
 } from '../../../core/backup/log-archive-message.js';
-import { CommittedFeed, type FeedReplicas } from '../committed-feed.js';
+import { CommittedFeed, type CommittedEntrySource } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
 import type { Child } from '../supervisor.js';
 
@@ -38,7 +38,7 @@ export class LogArchiveSession {
 
   constructor(
     private run: string,
-    private readonly replicas: FeedReplicas,
+    private readonly replicas: CommittedEntrySource,
     private readonly child: Child<LogArchiverCommand>,
     private report: (report: LogArchiveReport) => void,
   ) {

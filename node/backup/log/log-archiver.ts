@@ -20,9 +20,9 @@ import {
   restorePointFileName,
 } from '../../../core/backup/target-layout.js';
 import type { RestorePointFile } from '../../../core/backup/recovery-window.js';
-import { unpackGroups } from '../../storage/entry-batch.js';
+import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import { writeDataFile, type StoredFileInfo } from '../../../backup/format/data-files.js';
-import { writePointer } from '../../../backup/format/latest-pointer.js';
+import { writeLatestPointer } from '../../../backup/format/latest-pointer.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { checkBaseBackup, hasRestorePoint } from '../../../backup/verify/restore-point-dependencies.js';
@@ -113,7 +113,7 @@ export class LogArchiver {
 
   private async add(packed: Uint8Array): Promise<void> {
     // Copy the bytes: `packed` may be a view into a larger buffer, which would be decoded from offset 0.
-    for (const { partition, entries } of unpackGroups(new Uint8Array(packed).buffer))
+    for (const { partition, entries } of unpackEntryGroups(new Uint8Array(packed).buffer))
       this.tail.add(partition, entries);
     if (this.tail.isFull) await this.flushFile();
     this.options.send({ type: 'taken', bytes: packed.length });
@@ -164,7 +164,7 @@ export class LogArchiver {
       if (!log.isIntact) return;
       await putAndVerify(target, name, content);
       this.lastRestorePoint = name;
-      await writePointer(target, directory, 'mark', path.posix.basename(name));
+      await writeLatestPointer(target, directory, 'mark', path.posix.basename(name));
     });
     this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
   }

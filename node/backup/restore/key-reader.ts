@@ -2,14 +2,14 @@
  * The worker's side of the child process that reads keys from a backup. The child sends exactly one response
  * per request, so it is never more than one batch ahead of the consumer.
  */
-import type { SelectedSource, KeyReaderTask } from '../../../backup/read/key-source.js';
+import type { SelectedBackupInfo, KeyReaderTask } from '../../../backup/read/key-source.js';
 import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
 import { startChild } from '../supervisor.js';
 
 export type KeyReaderRequest = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };
 
 export type KeyReaderResponse =
-  | { type: 'found'; found: SelectedSource }
+  | { type: 'found'; found: SelectedBackupInfo }
   | { type: 'part'; batch: KeyBatch }
   | { type: 'over' }
   /** Reading the backup failed. If `isTransient` is true, a retry may succeed. */
@@ -34,7 +34,7 @@ export class KeyReader {
    *
    * @throws KeyReaderError if the backup cannot be read.
    */
-  async begin(task: KeyReaderTask): Promise<SelectedSource> {
+  async begin(task: KeyReaderTask): Promise<SelectedBackupInfo> {
     const response = await this.request({ type: 'begin', task });
     if (response.type !== 'found') throw toReaderError(response);
     return response.found;

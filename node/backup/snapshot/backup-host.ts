@@ -6,7 +6,7 @@ import type { BackupCommand, BackupReport } from '../../../core/backup/backup-me
 import type { Logger } from '../../../platform/logger.js';
 import { BackupSession, type BackupReplicas } from './backup-session.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { childStarter, type Child, type StartChild } from '../supervisor.js';
+import { createChildProcessStarter, type Child, type StartChild } from '../supervisor.js';
 
 export interface BackupSupervisorOptions {
   worker: string;
@@ -27,7 +27,7 @@ const pollIntervalMs = 1_000;
 /** Maximum number of concurrent sessions per worker, counting both backups and backup listings. */
 const maxSessions = 4;
 
-const startWriter = childStarter<BackupWriterReport>('backup');
+const startWriter = createChildProcessStarter<BackupWriterReport>('backup');
 
 export class BackupSupervisor {
   private readonly sessions = new Map<string, SessionEntry>();

@@ -12,7 +12,7 @@ export type BackupWriterCommand =
    * attempt to back up the partition.
    */
   | { type: 'following'; partition: number; readId: number; epoch: number; afterSeq: number }
-  /** Committed entries, encoded by `packGroups`. */
+  /** Committed entries, encoded by `packEntryGroups`. */
   | { type: 'entries'; packed: Uint8Array }
   /** The child must discard its state for the partition. */
   | { type: 'drop'; partition: number }

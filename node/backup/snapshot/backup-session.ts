@@ -13,11 +13,11 @@ import {
 import { epochAt } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { CommittedFeed, type FeedReplicas } from '../committed-feed.js';
+import { CommittedFeed, type CommittedEntrySource } from '../committed-feed.js';
 import type { Child } from '../supervisor.js';
 
 /** The worker's replicas, as needed by a backup session. */
-export interface BackupReplicas extends FeedReplicas {
+export interface BackupReplicas extends CommittedEntrySource {
   foundCorruption(partition: number | null): void;
 }
 

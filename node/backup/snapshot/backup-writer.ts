@@ -9,9 +9,9 @@ import type { BackupFile } from '../../../core/backup/manifest.js';
 import { backupDirectory, partitionFileName, tailFileName } from '../../../core/backup/target-layout.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import { unpackGroups } from '../../storage/entry-batch.js';
+import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { targetFileBytes, type SealedFile } from '../data-file-builder.js';
+import { targetFileBytes, type CompressedBackupFile } from '../data-file-builder.js';
 import { writeDataFile } from '../../../backup/format/data-files.js';
 import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
@@ -184,7 +184,7 @@ export class BackupWriter {
     read.onFollowing();
   }
 
-  private async store(name: string, { content, ...metadata }: SealedFile): Promise<BackupFile> {
+  private async store(name: string, { content, ...metadata }: CompressedBackupFile): Promise<BackupFile> {
     const { location, target } = this.options;
     const directory = backupDirectory(location.directory, location.id);
     const stored = await writeDataFile(target, `${directory}/${name}`, content);
@@ -194,7 +194,7 @@ export class BackupWriter {
   private async addEntries(packed: Uint8Array): Promise<void> {
     try {
       // Copy the bytes: `packed` may be a view into a larger buffer, which would be decoded from offset 0.
-      const groups = unpackGroups(new Uint8Array(packed).buffer);
+      const groups = unpackEntryGroups(new Uint8Array(packed).buffer);
       for (const { partition, entries } of groups) this.addGroup(partition, entries);
       if (this.tail.isFull) await this.flushTail();
     } finally {

@@ -10,10 +10,10 @@
  */
 import Database from 'better-sqlite3';
 import { StorageError, toStorageError } from '../../storage/storage-error.js';
-import { parseBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
-import { DataFileBuilder, type SealedFile } from '../data-file-builder.js';
+import { parseIdempotencyBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
+import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
-import { hasValidChecksum, BulkRowReader, sliceBytes } from '../../../backup/format/bulk-row-reader.js';
+import { hasValidChecksum, BulkRowReader, rowSliceBytes } from '../../../backup/format/bulk-row-reader.js';
 
 /** A row of this replica does not match its checksum, so the partition must be read from another replica. */
 export class CorruptPartitionError extends Error {
@@ -56,7 +56,7 @@ export class PartitionDumper {
   ) {}
 
   /** Yields the files of a partition in key order. @throws CorruptPartitionError, StorageError */
-  async *files(dumped: DumpedPartition): AsyncGenerator<SealedFile> {
+  async *files(dumped: DumpedPartition): AsyncGenerator<CompressedBackupFile> {
     let after: Uint8Array | null = new Uint8Array(0);
     for (let part = 1; after !== null; part += 1) {
       const read = await this.readPart(dumped, part, after);
@@ -132,7 +132,7 @@ function createSliceCopier(
     for (const length of lengths.iterate(slot, after)) {
       file.countRow(length);
       bytes += length;
-      isExhausted = bytes < sliceBytes && !file.isFull;
+      isExhausted = bytes < rowSliceBytes && !file.isFull;
       if (!isExhausted) break;
     }
     copy.run(slot, after, file.rows - before);
@@ -159,7 +159,7 @@ function parseBlockOrThrow(
   checksum: number,
 ): IdempotencyRow[] {
   try {
-    return parseBlock(partition, lastSeq, text, checksum);
+    return parseIdempotencyBlock(partition, lastSeq, text, checksum);
   } catch (error) {
     if (error instanceof StorageError) throw new CorruptPartitionError(error.message);
     throw error;

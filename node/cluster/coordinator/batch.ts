@@ -7,7 +7,7 @@ import { thresholds } from '../../../core/thresholds.js';
  */
 export const readWeight = 8;
 
-export interface ItemRunner<Item> {
+export interface BatchItemExecutor<Item> {
   keyOf(item: Item): string;
   /** Returns the item's weight against the concurrency limit, `thresholds.batchWritesInFlight`. */
   weightOf(item: Item): number;
@@ -17,7 +17,7 @@ export interface ItemRunner<Item> {
   done(): void;
 }
 
-export class KeyOrderedRun<Item> {
+export class KeyOrderedBatchExecutor<Item> {
   /** For each key that has an item in flight, the indexes of the items that wait for it. */
   private readonly waiting = new Map<string, number[]>();
   private readonly ready: number[] = [];
@@ -29,7 +29,7 @@ export class KeyOrderedRun<Item> {
 
   constructor(
     private readonly items: readonly Item[],
-    private readonly runner: ItemRunner<Item>,
+    private readonly runner: BatchItemExecutor<Item>,
   ) {
     this.keys = items.map((item) => runner.keyOf(item));
     this.remaining = items.length;

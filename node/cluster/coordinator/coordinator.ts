@@ -24,7 +24,7 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { PartitionRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
 import {
-  adjustForUnknownAttempt,
+  outcomeAfterAmbiguousWrite,
   allowsAnyVoter,
   createReadRequest,
   createWriteRequest,
@@ -281,7 +281,7 @@ export class Coordinator {
     if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
       return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
-    request.done(request.mayBeApplied ? adjustForUnknownAttempt(outcome) : outcome);
+    request.done(request.mayBeApplied ? outcomeAfterAmbiguousWrite(outcome) : outcome);
   }
 
   private onReadOutcome(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {

@@ -145,7 +145,7 @@ export function isRetryable(reason: NotAppliedReason): boolean {
  * Returns the outcome to report for a retried write whose earlier attempt may have been applied. A failure of
  * the retry becomes `unknown`, because it does not prove that the write had no effect.
  */
-export function adjustForUnknownAttempt(outcome: WriteOutcome): WriteOutcome {
+export function outcomeAfterAmbiguousWrite(outcome: WriteOutcome): WriteOutcome {
   if (outcome.type === 'applied' || outcome.type === 'unknown') return outcome;
   if (outcome.type === 'notApplied' && outcome.reason === 'idempotencyConflict') return outcome;
   return { type: 'unknown', reason: 'the outcome of an earlier attempt is unknown' };

@@ -9,7 +9,7 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../../ports.js';
 
 /** The peer events that the coordinator receives. */
-export interface ForwardInbox {
+export interface ForwardedRequestInbox {
   peerConnected(peer: WorkerId): void;
   peerDisconnected(peer: WorkerId): void;
   peerMessage(peer: WorkerId, message: PeerMessage): void;
@@ -31,10 +31,10 @@ function isForward({ type }: PeerMessage): boolean {
   }
 }
 
-export class SharedInbox implements WorkerInbox {
+export class PeerMessageDispatcher implements WorkerInbox {
   constructor(
     private readonly worker: WorkerInbox,
-    private readonly forwards: ForwardInbox,
+    private readonly forwards: ForwardedRequestInbox,
     /**
      * Callback that makes the worker's periodic tick run soon. Called when a controller has sent a request or
      * must be notified of a change.

@@ -2,7 +2,7 @@
  * Listens on the worker's peer port, and passes each connection that completes the handshake to `TcpPeers` or
  * `TcpControllers`.
  */
-import { StreamServer, type ServerOptions } from '../../../platform/stream/stream-server.js';
+import { StreamServer, type StreamServerOptions } from '../../../platform/stream/stream-server.js';
 import type { Hello } from '../../../core/protocol/messages/peer-message.js';
 import type { LocalStoreId, WorkerId } from '../../../core/ring/ring-record.js';
 import type { FramedStream, StreamClosure } from '../../../platform/stream/framed-stream.js';
@@ -10,7 +10,7 @@ import type { Address } from '../../../platform/stream/stream-dialer.js';
 import type { TcpControllers } from './tcp-controllers.js';
 import type { TcpPeers } from './tcp-peers.js';
 
-export interface TcpListenerOptions extends ServerOptions {
+export interface TcpListenerOptions extends StreamServerOptions {
   seen: (peer: WorkerId, storeId?: LocalStoreId) => Hello['seen'];
 }
 

@@ -39,7 +39,7 @@ export interface ChangeFeedOptions {
   defer: (run: () => void) => void;
 }
 
-export interface FeedListener {
+export interface ChangeFeedListener {
   /**
    * Receives the next committed log entries of a partition, in order. All entries up to the log position
    * `through` have now been delivered.
@@ -77,7 +77,7 @@ export class ChangeFeed {
 
   constructor(
     private readonly options: ChangeFeedOptions,
-    private readonly listener: FeedListener,
+    private readonly listener: ChangeFeedListener,
   ) {}
 
   /**

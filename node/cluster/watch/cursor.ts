@@ -13,7 +13,7 @@ import { hashBytes } from '../../../core/ring/hash.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 
 /** The log position that a watch has reached in each of its partitions. */
-export type Positions = ReadonlyMap<number, Version>;
+export type PartitionLogPositions = ReadonlyMap<number, Version>;
 
 const formatPrefix = '1.';
 /**
@@ -26,9 +26,13 @@ const partitionsMax = 65_536;
  * Cache of the most recently encoded cursor. Identical watches share one positions object, so their cursor is
  * encoded only once.
  */
-let cached = { clusterId: '', partitionCount: 0, positions: new Map() as Positions, text: '' };
+let cached = { clusterId: '', partitionCount: 0, positions: new Map() as PartitionLogPositions, text: '' };
 
-export function formatCursor(clusterId: string, partitionCount: number, positions: Positions): string {
+export function formatCursor(
+  clusterId: string,
+  partitionCount: number,
+  positions: PartitionLogPositions,
+): string {
   const isCached = cached.positions === positions && cached.partitionCount === partitionCount;
   if (!isCached || cached.clusterId !== clusterId)
     cached = {
@@ -40,7 +44,7 @@ export function formatCursor(clusterId: string, partitionCount: number, position
   return cached.text;
 }
 
-function encodeCursor(clusterId: string, partitionCount: number, positions: Positions): string {
+function encodeCursor(clusterId: string, partitionCount: number, positions: PartitionLogPositions): string {
   const bytes: number[] = [];
   const add = (number: number) => {
     let rest = number;
@@ -74,7 +78,7 @@ export function parseCursor(
   text: string,
   clusterId: string,
   partitionCount: number,
-): Positions | 'elsewhere' | null {
+): PartitionLogPositions | 'elsewhere' | null {
   if (!text.startsWith(formatPrefix) || !/^[\w-]*$/.test(text.slice(formatPrefix.length))) return null;
   const bytes = Buffer.from(text.slice(formatPrefix.length), 'base64url');
   let at = 0;

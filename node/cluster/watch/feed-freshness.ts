@@ -28,11 +28,11 @@ interface PartitionState {
    */
   deliveredSeq: number | null;
   /**
-   * Latest value of the logical clock `FeedFreshness.round` for which the partition is known to be up to
+   * Latest value of the logical clock `ChangeFeedFreshnessTracker.round` for which the partition is known to be up to
    * date.
    */
   confirmedRound: number;
-  /** Latest value of the logical clock `FeedFreshness.round` for which an up-to-date check was requested. */
+  /** Latest value of the logical clock `ChangeFeedFreshnessTracker.round` for which an up-to-date check was requested. */
   wantedRound: number;
   /**
    * The pending request for the primary's commit position, or null if there is none. `seq` is that position,
@@ -42,7 +42,7 @@ interface PartitionState {
   progressAt: number;
 }
 
-export class FeedFreshness {
+export class ChangeFeedFreshnessTracker {
   /**
    * A logical clock that advances whenever requests are sent to primaries. Once a partition is confirmed for
    * round `r`, its watchers have received every write that was acknowledged before the clock advanced beyond

@@ -9,11 +9,11 @@ import type { Entry } from '../../../core/protocol/wire/entry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { extractChanges, type Change } from './change.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
-import type { Positions } from './cursor.js';
+import type { PartitionLogPositions } from './cursor.js';
 import type { Watch, WatchRequest, WatchSink } from '../../ports.js';
 
 /** The change feed that all watches on a worker share, as seen by one watch subscription. */
-export interface SharedFeed {
+export interface SharedChangeFeed {
   /**
    * Returns the log position that the shared change feed has reached in a partition, or null if it is not
    * known yet. The latest changes may still be queued for delivery.
@@ -23,11 +23,11 @@ export interface SharedFeed {
    * Returns the log positions that the shared change feed has reached in `partitions`. The result is cached:
    * calls with the same array return the same object until a position advances.
    */
-  positionsOf(partitions: readonly number[]): Positions;
+  positionsOf(partitions: readonly number[]): PartitionLogPositions;
   leave(subscription: Subscription): void;
   /**
    * Current value of the logical clock that is used to check whether the change feed is up to date. See
-   * `FeedFreshness`.
+   * `ChangeFeedFreshnessTracker`.
    */
   readonly round: number;
   /**
@@ -71,7 +71,7 @@ export class Subscription implements Watch {
   constructor(
     readonly request: WatchRequest,
     private readonly sink: WatchSink,
-    private readonly shared: SharedFeed,
+    private readonly shared: SharedChangeFeed,
     options: ChangeFeedOptions,
   ) {
     this.catchUpFeed = new ChangeFeed(options, {
@@ -137,7 +137,7 @@ export class Subscription implements Watch {
    * Returns the positions from which a client can resume: the sink has received every matching change up to
    * them. Every cursor is derived from these positions.
    */
-  positions(): Positions {
+  positions(): PartitionLogPositions {
     const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
     if (this.behind.size === 0 && this.ahead.size === 0 && queued === null)
       return this.shared.positionsOf(this.request.partitions);

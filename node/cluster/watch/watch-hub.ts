@@ -8,9 +8,9 @@ import type { Version } from '../../../core/protocol/model/operation.js';
 import { thresholds } from '../../../core/thresholds.js';
 import { extractChanges, type Change } from './change.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
-import type { Positions } from './cursor.js';
-import { FeedFreshness } from './feed-freshness.js';
-import { Subscription, type SharedFeed } from './subscription.js';
+import type { PartitionLogPositions } from './cursor.js';
+import { ChangeFeedFreshnessTracker } from './feed-freshness.js';
+import { Subscription, type SharedChangeFeed } from './subscription.js';
 import type { WatchRequest, WatchSink } from '../../ports.js';
 import { WatchIndex } from './watch-index.js';
 import { coalesce } from '../event-loop-budget.js';
@@ -46,9 +46,9 @@ interface Delivery {
   pending: Map<Subscription, Change[]>;
 }
 
-export class WatchHub implements SharedFeed {
+export class WatchHub implements SharedChangeFeed {
   private readonly feed: ChangeFeed;
-  private readonly freshness: FeedFreshness;
+  private readonly freshness: ChangeFeedFreshnessTracker;
   /**
    * Subscriptions that are waiting for verification that the change feed is up to date for their partitions.
    */
@@ -64,7 +64,7 @@ export class WatchHub implements SharedFeed {
   private readonly unwatched = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
   /** Cached result of the last {@link positionsOf} call. Null after any position changes. */
-  private cachedPositions: { partitions: readonly number[]; positions: Positions } | null = null;
+  private cachedPositions: { partitions: readonly number[]; positions: PartitionLogPositions } | null = null;
   private parts: Part[] = [];
   private queuedBytes = 0;
   private delivery: Delivery | null = null;
@@ -79,7 +79,7 @@ export class WatchHub implements SharedFeed {
     this.scheduleDelivery = coalesce(options.defer, () => this.deliverQueued());
     // One response confirms many partitions, so subscriptions are checked once per event loop iteration.
     const scheduleNotify = coalesce(options.defer, () => this.notifyUnconfirmed());
-    this.freshness = new FeedFreshness(options, () => {
+    this.freshness = new ChangeFeedFreshnessTracker(options, () => {
       if (this.unconfirmed.size > 0) scheduleNotify();
     });
   }
@@ -139,7 +139,7 @@ export class WatchHub implements SharedFeed {
     return this.positions.get(partition) ?? null;
   }
 
-  positionsOf(partitions: readonly number[]): Positions {
+  positionsOf(partitions: readonly number[]): PartitionLogPositions {
     if (this.cachedPositions?.partitions !== partitions) {
       const positions = new Map<number, Version>();
       for (const partition of partitions) {

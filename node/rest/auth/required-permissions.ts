@@ -9,7 +9,7 @@
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { permissionsOf } from '../../service/commands.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
-import { permissionsOfRow } from '../../service/import/import-file.js';
+import { permissionsOfRow } from '../../service/import/file-importer.js';
 import type { ApiRequest } from '../request-types.js';
 import { Buffer } from 'node:buffer';
 import { endOfPrefix, minDataKey } from '../../../core/protocol/model/key-range.js';

@@ -9,8 +9,8 @@ const etag = {
   description: 'The version of the value, as `"epoch-seq"`. It is unique among the values of a key.',
   schema: { type: 'string', pattern: etagPattern },
 };
-export const requiredEtag = { ...etag, required: true };
-export const replayedHeader = {
+export const requiredEtagHeader = { ...etag, required: true };
+export const idempotentReplayHeader = {
   description: 'Present if this is the stored response to an earlier request with the same Idempotency-Key.',
   schema: { type: 'string', enum: ['true'] },
 };
@@ -18,7 +18,7 @@ export const staleHeader = {
   description: 'For reads that any replica may serve: the maximum age of the result, in milliseconds.',
   schema: { type: 'string', pattern: '^[0-9]+$' },
 };
-export const waitedHeader = {
+export const waitedSecondsHeader = {
   description: 'With `wait`: the seconds between the arrival of the request and its last attempt.',
   schema: { type: 'string', pattern: '^[0-9]+[.][0-9]+$' },
 };
@@ -57,8 +57,8 @@ function problemHeaders(status: number): Record<string, object> {
 
 function ownHeaders(status: number): Record<string, object> {
   if (status === 429 || status === 503 || status === 507) return { 'Retry-After': retryAfter };
-  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waitedHeader };
-  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, 'Kvorum-Waited-Seconds': waitedHeader };
+  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waitedSecondsHeader };
+  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, 'Kvorum-Waited-Seconds': waitedSecondsHeader };
   if (status === 401) return { 'WWW-Authenticate': { required: true, schema: { type: 'string' } } };
   if (status === 405) return { Allow: { required: true, schema: { type: 'string' } } };
   return {};
@@ -97,13 +97,13 @@ export function queryParameter(name: string, description: string, schema: object
 }
 
 const key = { name: 'key', required: true, schema: keySchema };
-export const queryKey = {
+export const keyQueryParameter = {
   ...key,
   in: 'query',
   description:
     '1 to 1,024 bytes of UTF-8 without NUL. The key is not normalized. As in any query, `+` is a space.',
 };
-export const pathKey = {
+export const keyPathParameter = {
   ...key,
   in: 'path',
   description:

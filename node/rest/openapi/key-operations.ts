@@ -1,7 +1,7 @@
 /** The OpenAPI definitions of the single-key routes, `/v1/kv` and `/v1/kv/{key}`. */
 import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
 import { maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
-import { tagPattern } from '../../service/write-fields.js';
+import { hashTagKeyPattern } from '../../service/write-fields.js';
 import {
   expiresInHeader,
   idempotencyKey,
@@ -11,23 +11,30 @@ import {
   queryParameter,
   readParameters,
   readErrorCodes,
-  replayedHeader,
+  idempotentReplayHeader,
   requestId,
-  requiredEtag,
+  requiredEtagHeader,
   staleHeader,
   versionParameter,
-  waitedHeader,
+  waitedSecondsHeader,
   writeErrorCodes,
 } from './components.js';
-import { flag, json, keySchema, safeInteger, ttlSeconds, waitSeconds } from './schema-builders.js';
+import {
+  booleanFlagSchema,
+  json,
+  keySchema,
+  safeInteger,
+  ttlSeconds,
+  waitSecondsSchema,
+} from './schema-builders.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   const times = {
     'Kvorum-Stale-Ms': staleHeader,
-    'Kvorum-Waited-Seconds': waitedHeader,
+    'Kvorum-Waited-Seconds': waitedSecondsHeader,
     'Kvorum-Expires-In': expiresInHeader,
   };
-  const headers = { ETag: requiredEtag, ...times };
+  const headers = { ETag: requiredEtagHeader, ...times };
   return {
     '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
     '304': { description: 'The version of the key matches `If-None-Match`.', headers },
@@ -47,28 +54,32 @@ const timeToLive = queryParameter(
 );
 const owner = queryParameter('owner', 'Another key with the same {tag}. This key expires together with it.', {
   ...keySchema,
-  pattern: tagPattern,
+  pattern: hashTagKeyPattern,
 });
 const pastVersion = queryParameter('version', 'Reads this earlier version of the key.', versionParameter);
-const includeTtl = queryParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.', flag);
+const includeTtl = queryParameter(
+  'includeTtl',
+  'Returns the remaining TTL in `Kvorum-Expires-In`.',
+  booleanFlagSchema,
+);
 const waitForLock = queryParameter(
   'wait',
   'With `ttl` and `If-None-Match: *`: seconds to wait for the key to be absent.',
-  waitSeconds,
+  waitSecondsSchema,
 );
 const waitForChange = queryParameter(
   'wait',
   'Seconds to wait for a version that is not in `If-None-Match`, or without that header, for the key to exist.',
-  waitSeconds,
+  waitSecondsSchema,
 );
 const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const writeResponse = (description: string) => ({
   description,
   headers: {
-    ETag: requiredEtag,
-    'Idempotency-Replayed': replayedHeader,
-    'Kvorum-Waited-Seconds': waitedHeader,
+    ETag: requiredEtagHeader,
+    'Idempotency-Replayed': idempotentReplayHeader,
+    'Kvorum-Waited-Seconds': waitedSecondsHeader,
   },
   content: json('WriteResult'),
 });
@@ -93,7 +104,7 @@ const postOperation = (idSuffix: string) => ({
     queryParameter(
       'enqueue',
       'Instead of `increment`: adds the body as a job to the queue `key`, such as `{jobs}/`.',
-      flag,
+      booleanFlagSchema,
     ),
     queryParameter('delay', 'With `enqueue`: seconds before the job can be claimed.', {
       type: 'number',
@@ -125,7 +136,7 @@ const postOperation = (idSuffix: string) => ({
     '201': writeResponse('The job was enqueued under the returned key.'),
     '200': {
       description: 'The result of the increment, renewal or release.',
-      headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
+      headers: { ETag: requiredEtagHeader, 'Idempotency-Replayed': idempotentReplayHeader },
       content: json('IncrementResult'),
     },
     ...writeErrorCodes,
@@ -179,7 +190,7 @@ export const keyOperations = (parameter: object, idSuffix: string) => ({
             description: 'The version of the deletion, for `minVersion`.',
             schema: { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' },
           },
-          'Idempotency-Replayed': replayedHeader,
+          'Idempotency-Replayed': idempotentReplayHeader,
         },
       },
       ...writeErrorCodes,

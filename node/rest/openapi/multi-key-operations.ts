@@ -6,13 +6,20 @@ import {
   idempotencyKey,
   errorResponses,
   queryParameter,
-  queryKey,
+  keyQueryParameter,
   readErrorCodes,
-  replayedHeader,
+  idempotentReplayHeader,
   requestId,
   writeErrorCodes,
 } from './components.js';
-import { flag, json, keySchema, prefixSchema, text, waitSeconds } from './schema-builders.js';
+import {
+  booleanFlagSchema,
+  json,
+  keySchema,
+  prefixSchema,
+  text,
+  waitSecondsSchema,
+} from './schema-builders.js';
 
 const pageLimit = { type: 'integer', minimum: 1, maximum: 1_000 };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
@@ -66,15 +73,15 @@ export const listOperations = {
       ...range,
       queryParameter('after', 'The `nextAfter` of the previous page.', keySchema),
       queryParameter('limit', 'The maximum number of keys per page.', { ...pageLimit, default: 1_000 }),
-      queryParameter('reverse', 'Lists in descending order.', flag),
+      queryParameter('reverse', 'Lists in descending order.', booleanFlagSchema),
       queryParameter(
         'delimiter',
         'Groups keys that contain the delimiter after the prefix into one `prefix` row.',
         { ...keySchema, maxLength: delimiterBytesMax },
       ),
-      queryParameter('values', 'Includes the values, up to 8 MiB per page.', flag),
-      queryParameter('includeTtl', 'Includes the remaining TTL of each key that has one.', flag),
-      queryParameter('count', 'Returns only the number of keys.', flag),
+      queryParameter('values', 'Includes the values, up to 8 MiB per page.', booleanFlagSchema),
+      queryParameter('includeTtl', 'Includes the remaining TTL of each key that has one.', booleanFlagSchema),
+      queryParameter('count', 'Returns only the number of keys.', booleanFlagSchema),
       queryParameter('consistency', 'With `eventual`, any replica may respond.', {
         ...text,
         enum: ['linearizable', 'eventual'],
@@ -89,8 +96,12 @@ export const listOperations = {
     summary: 'Deletes the keys in a range, for up to about five seconds per request',
     parameters: [
       ...range,
-      queryParameter('all', 'Required to delete all keys.', flag),
-      queryParameter('dryRun', 'Returns the number of keys as `count`, without deleting them.', flag),
+      queryParameter('all', 'Required to delete all keys.', booleanFlagSchema),
+      queryParameter(
+        'dryRun',
+        'Returns the number of keys as `count`, without deleting them.',
+        booleanFlagSchema,
+      ),
       requestId,
     ],
     responses: {
@@ -109,14 +120,18 @@ export const historyOperations = {
     operationId: 'getHistory',
     summary: 'Lists the retained versions of a key, latest first',
     parameters: [
-      queryKey,
+      keyQueryParameter,
       queryParameter('limit', 'The maximum number of versions per page.', { ...pageLimit, default: 100 }),
       queryParameter('after', 'Continues after the previous page.', {
         ...text,
         pattern: '^[1-9][0-9]{0,14}$',
       }),
-      queryParameter('values', 'Includes the values.', flag),
-      queryParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.', flag),
+      queryParameter('values', 'Includes the values.', booleanFlagSchema),
+      queryParameter(
+        'includeTtl',
+        'Marks the versions that had a TTL or an owner as `expiring`.',
+        booleanFlagSchema,
+      ),
       requestId,
     ],
     responses: { '200': { description: 'The versions.', content: json('History') }, ...readErrorCodes },
@@ -129,7 +144,7 @@ export const exportOperations = {
     summary: 'Exports the keys of a range with their values and expiry times',
     parameters: [
       ...range,
-      queryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.', flag),
+      queryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.', booleanFlagSchema),
       queryParameter(
         'limit',
         'Returns one page of at most this many keys as JSON, instead of a stream.',
@@ -158,7 +173,7 @@ export const transactionOperations = {
     responses: {
       '200': {
         description: 'The transaction was committed.',
-        headers: { 'Idempotency-Replayed': replayedHeader },
+        headers: { 'Idempotency-Replayed': idempotentReplayHeader },
         content: json('TransactionResult'),
       },
       ...writeErrorCodes,
@@ -189,11 +204,11 @@ export const watchOperations = {
         maxItems: 64,
         items: prefixSchema,
       }),
-      queryParameter('values', 'Includes the values.', flag),
+      queryParameter('values', 'Includes the values.', booleanFlagSchema),
       queryParameter(
         'initial',
         'Sends the existing keys first, followed by `synced`. Cannot be combined with `wait`.',
-        flag,
+        booleanFlagSchema,
       ),
       queryParameter('since', 'The cursor from which to resume.', {
         ...text,
@@ -202,7 +217,7 @@ export const watchOperations = {
       queryParameter(
         'wait',
         'Long-polls instead of streaming: the maximum seconds to wait for a change.',
-        waitSeconds,
+        waitSecondsSchema,
       ),
       headerParameter(
         'Last-Event-ID',
@@ -226,13 +241,13 @@ const importOperation = (operationId: string) => ({
   operationId,
   summary: 'Imports keys from an export file',
   parameters: [
-    queryParameter('partial', 'Accepts a file without a trailer.', flag),
+    queryParameter('partial', 'Accepts a file without a trailer.', booleanFlagSchema),
     queryParameter(
       'onConflict',
       'Compares each row with the current value. `skip` writes only absent keys; `overwrite` also replaces different values.',
       { ...text, enum: ['skip', 'overwrite'] },
     ),
-    queryParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.', flag),
+    queryParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.', booleanFlagSchema),
     queryParameter(
       'missingOwner',
       'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',

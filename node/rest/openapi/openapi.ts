@@ -5,7 +5,7 @@
 import type { ErrorCode } from '../../../core/errors.js';
 import { dataRoutes } from '../data-routes.js';
 import { importOperations } from './multi-key-operations.js';
-import { pathKey, errorResponses, queryKey } from './components.js';
+import { keyPathParameter, errorResponses, keyQueryParameter } from './components.js';
 import { schemas } from './schemas.js';
 import { json } from './schema-builders.js';
 
@@ -93,8 +93,8 @@ export const openApiDocument = {
   paths: withAuthentication({
     ...Object.fromEntries(dataRoutes.map(({ path, pathItem }) => [path, pathItem])),
     '/v1/import': importOperations,
-    '/v1/explain': explanation(queryKey, ''),
-    '/v1/explain/{key}': explanation(pathKey, 'ByPath'),
+    '/v1/explain': explanation(keyQueryParameter, ''),
+    '/v1/explain/{key}': explanation(keyPathParameter, 'ByPath'),
     '/v1/ring': statusOperation(
       'getRing',
       'Returns the latest ring that this worker has',

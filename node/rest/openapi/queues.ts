@@ -1,18 +1,18 @@
 /** The OpenAPI definitions of the job queue routes, `/v1/claim` and `/v1/redrive`. */
 import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
-import { tagPattern } from '../../service/write-fields.js';
+import { hashTagKeyPattern } from '../../service/write-fields.js';
 import {
   idempotencyKey,
   errorResponses,
   queryParameter,
-  replayedHeader,
+  idempotentReplayHeader,
   requestId,
-  requiredEtag,
-  waitedHeader,
+  requiredEtagHeader,
+  waitedSecondsHeader,
   writeErrorCodes,
 } from './components.js';
-import { json, keySchema, waitSeconds } from './schema-builders.js';
+import { json, keySchema, waitSecondsSchema } from './schema-builders.js';
 
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
 
@@ -25,7 +25,7 @@ export const claimOperations = {
         ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', {
           type: 'string',
           maxLength: maxQueueNameBytes,
-          pattern: tagPattern,
+          pattern: hashTagKeyPattern,
         }),
         required: true,
       },
@@ -35,7 +35,7 @@ export const claimOperations = {
         maximum: claimSecondsMax,
         default: 30,
       }),
-      queryParameter('wait', 'Seconds to wait if no job is available.', waitSeconds),
+      queryParameter('wait', 'Seconds to wait if no job is available.', waitSecondsSchema),
       queryParameter('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
         type: 'integer',
         minimum: 0,
@@ -59,13 +59,16 @@ export const claimOperations = {
       '200': {
         description: 'The job. `DELETE` with its version in `If-Match` completes it.',
         headers: {
-          ETag: requiredEtag,
-          'Idempotency-Replayed': replayedHeader,
-          'Kvorum-Waited-Seconds': waitedHeader,
+          ETag: requiredEtagHeader,
+          'Idempotency-Replayed': idempotentReplayHeader,
+          'Kvorum-Waited-Seconds': waitedSecondsHeader,
         },
         content: json('ClaimResult'),
       },
-      '204': { description: 'No job is available.', headers: { 'Kvorum-Waited-Seconds': waitedHeader } },
+      '204': {
+        description: 'No job is available.',
+        headers: { 'Kvorum-Waited-Seconds': waitedSecondsHeader },
+      },
       ...writeErrorCodes,
       ...errorResponses('upgrade-not-finalized', 'ttl-expired'),
     },
@@ -80,7 +83,7 @@ export const redriveOperations = {
       {
         ...queryParameter('key', 'A key in the dead-letter queue, which is the prefix `QUEUE~dead/`.', {
           ...keySchema,
-          pattern: `${tagPattern.slice(0, -1)}~dead/[^\\x00]*~[0-9a-z]+-[0-9a-z]+$`,
+          pattern: `${hashTagKeyPattern.slice(0, -1)}~dead/[^\\x00]*~[0-9a-z]+-[0-9a-z]+$`,
         }),
         required: true,
       },
@@ -90,7 +93,7 @@ export const redriveOperations = {
     responses: {
       '200': {
         description: 'The job is in its queue again, under the returned key.',
-        headers: { ETag: requiredEtag, 'Idempotency-Replayed': replayedHeader },
+        headers: { ETag: requiredEtagHeader, 'Idempotency-Replayed': idempotentReplayHeader },
         content: json('WriteResult'),
       },
       ...writeErrorCodes,

@@ -21,7 +21,7 @@ export const ttlSeconds = { type: 'number', exclusiveMinimum: 0, maximum: ttlSec
 export const prefixSchema = { ...text, maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' } as const;
 export const keySchema = { ...prefixSchema, minLength: 1 } as const;
 
-export const valueForms = {
+export const valueFieldSchemas = {
   value: { ...text, description: 'The value, if it is valid UTF-8.' },
   valueBase64: { ...text, description: 'The value, if it is binary.' },
 };
@@ -37,9 +37,9 @@ export function oneOf(...values: string[]) {
   return { type: 'string', enum: values };
 }
 
-export const flag = { type: 'boolean', default: false };
-export const waitSeconds = { type: 'integer', minimum: 0, maximum: 60 };
-export const nextAfter = {
+export const booleanFlagSchema = { type: 'boolean', default: false };
+export const waitSecondsSchema = { type: 'integer', minimum: 0, maximum: 60 };
+export const nextAfterSchema = {
   ...text,
   description: 'Present if more may follow. Pass it as `after` to get the next page.',
 };

@@ -5,8 +5,17 @@
 import { errorKinds } from '../../../core/errors.js';
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
 import { requestSchemas } from './request-schemas.js';
-import { count, integer, nextAfter, object, oneOf, text, valueForms, version } from './schema-builders.js';
-import { transferSchemas } from './transfer-schemas.js';
+import {
+  count,
+  integer,
+  nextAfterSchema,
+  object,
+  oneOf,
+  text,
+  valueFieldSchemas,
+  version,
+} from './schema-builders.js';
+import { exportImportSchemas } from './export-import-schemas.js';
 
 const claimExpiresIn = { type: 'number', description: 'Seconds until the job claim expires.' } as const;
 const attempt = {
@@ -22,7 +31,7 @@ const valueFields = ['value', 'valueBase64', 'contentType'];
 const identity = { id: text, storeId: text };
 
 const transactionRow = object(
-  { key: text, ...valueForms, contentType: text, version, absent: { type: 'boolean' } },
+  { key: text, ...valueFieldSchemas, contentType: text, version, absent: { type: 'boolean' } },
   [...valueFields, 'version', 'absent'],
 );
 
@@ -47,7 +56,7 @@ export const schemas = {
         {
           status: { type: 'integer', description: 'The HTTP status of the equivalent single-key request.' },
           version: { ...version, description: 'For status 412, the current version.' },
-          ...valueForms,
+          ...valueFieldSchemas,
           contentType: text,
           expiresIn: seconds,
           claimExpiresIn,
@@ -71,7 +80,7 @@ export const schemas = {
               ...text,
               description: 'Instead of `key`: a common prefix of keys grouped by `delimiter`.',
             },
-            ...valueForms,
+            ...valueFieldSchemas,
             contentType: text,
             version,
             expiresIn: seconds,
@@ -79,7 +88,7 @@ export const schemas = {
           ['key', 'prefix', ...valueFields, 'version', 'expiresIn'],
         ),
       },
-      nextAfter,
+      nextAfter: nextAfterSchema,
       count: { ...count, description: 'With `count=true`: the number of keys, and the only field.' },
     },
     ['keys', 'nextAfter', 'count'],
@@ -98,12 +107,12 @@ export const schemas = {
             expiring: { type: 'boolean', description: 'With `includeTtl=true`: it had a TTL or an owner.' },
             bytes: { ...count, description: 'The size of the value.' },
             contentType: text,
-            ...valueForms,
+            ...valueFieldSchemas,
           },
           ['deleted', 'created', 'expiring', 'bytes', 'contentType', 'value', 'valueBase64'],
         ),
       },
-      nextAfter,
+      nextAfter: nextAfterSchema,
     },
     ['nextAfter'],
   ),
@@ -129,10 +138,10 @@ export const schemas = {
     },
     ['value', 'partition', 'epoch', 'acks', 'expiresIn', 'claimExpiresIn', 'deadLettered'],
   ),
-  ClaimResult: object({ key: text, ...valueForms, contentType: text, version, claimExpiresIn, attempt }, [
-    ...valueFields,
-    'attempt',
-  ]),
+  ClaimResult: object(
+    { key: text, ...valueFieldSchemas, contentType: text, version, claimExpiresIn, attempt },
+    [...valueFields, 'attempt'],
+  ),
   TransactionResult: object(
     {
       version: { ...version, description: 'The new version of all written keys.' },
@@ -153,14 +162,14 @@ export const schemas = {
   Changes: object({
     changes: {
       type: 'array',
-      items: object({ key: text, ...valueForms, contentType: text, version, deleted: { type: 'boolean' } }, [
-        ...valueFields,
-        'deleted',
-      ]),
+      items: object(
+        { key: text, ...valueFieldSchemas, contentType: text, version, deleted: { type: 'boolean' } },
+        [...valueFields, 'deleted'],
+      ),
     },
     cursor: { ...text, description: 'Pass it as `since` to continue.' },
   }),
-  ...transferSchemas,
+  ...exportImportSchemas,
   Problem: {
     description:
       'Problem details (RFC 9457). Switch on `type` or `code`, which are stable. The texts may change.',

@@ -15,16 +15,16 @@ import {
 import { contentTypeField, remainingTtlSeconds } from '../../service/json-fields.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../../service/versions.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, type SplitTarget } from '../key-path.js';
+import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { preconditionFailureMessages, toErrorCode, lockLostMessage } from './kv-response.js';
-import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
+import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
 import { jsonResponse } from './transaction-response.js';
 import * as z from 'zod';
 import { boundedArray, operationUnion, validate } from '../../service/json-validation.js';
 import { withCurrentNames } from '../../service/legacy-names.js';
-import { getCommand } from '../../service/operations/get.js';
+import { createGetCommand } from '../../service/operations/get.js';
 import {
   deleteSchema,
   ifMatchField,
@@ -63,9 +63,9 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
    * Validates the request head and returns an empty batch as a placeholder, so that the client can be
    * authenticated before the body is read.
    */
-  accept(head: RequestHead, { query }: SplitTarget): BatchRequest {
+  accept(head: RequestHead, { query }: PathAndQuery): BatchRequest {
     parseQuery(query, []);
-    rejectConditions(head);
+    rejectConditionalHeaders(head);
     return {
       type: 'batch',
       items: [],
@@ -77,7 +77,7 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
     return { ...request, items: parseBatch(body, request.idempotencyKey, this.limits) };
   }
 
-  perform(command: BatchRequest, caller: Caller, respond: Respond): void {
+  perform(command: BatchRequest, caller: Caller, respond: RespondCallback): void {
     this.service.execute(caller, command, batchResponse, respond);
   }
 }
@@ -192,7 +192,7 @@ function toItem(
 ): BatchItem {
   switch (row.op) {
     case 'get':
-      return getCommand(toKey(row.key, where));
+      return createGetCommand(toKey(row.key, where));
     case 'put':
       return Object.assign(toPut(row, where, limits), { idempotencyKey, waitMs: null });
     case 'delete':

@@ -8,7 +8,7 @@ import { serveStaticAssets } from '../../../platform/http/static-routes.js';
 
 export const dataBrowserPath = '/ui/';
 
-export const dataBrowser = {
+export const dataBrowserAssets = {
   path: dataBrowserPath,
   directory: '',
   style: 'data.css',
@@ -22,6 +22,6 @@ export function addDataBrowser(app: Express, statusPageUrl: string | null): void
   addGetRoute(app, `${dataBrowserPath}links.json`, (_request, response) =>
     jsonResponse(response, { livePage: statusPageUrl }),
   );
-  serveStaticAssets(app, /^\/ui\//, dataBrowser);
+  serveStaticAssets(app, /^\/ui\//, dataBrowserAssets);
   rejectOtherMethods(app, dataBrowserPath);
 }

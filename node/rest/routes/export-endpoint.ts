@@ -9,11 +9,11 @@ import type { Clock } from '../../ports.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, type SplitTarget } from '../key-path.js';
+import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { parseListQuery, rangeParameters } from './range-request.js';
-import { failureResponse, rangeJsonResponse } from './range-response.js';
+import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
 import { parseBooleanParameter } from '../request-fields.js';
 import { decodeKey } from '../../service/json-fields.js';
 
@@ -36,7 +36,7 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
     private readonly clock: Clock,
   ) {}
 
-  accept(_head: RequestHead, target: SplitTarget): ExportRequest {
+  accept(_head: RequestHead, target: PathAndQuery): ExportRequest {
     const parameters = parseQuery(target.query, exportParameters);
     const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
     const omitsExpiring = parseBooleanParameter(parameters, 'omitExpiring');
@@ -47,9 +47,9 @@ export class ExportEndpoint implements Endpoint<ExportRequest> {
    * Runs the export. The first page of keys is read before responding, so that a failure can still set the
    * HTTP status.
    */
-  perform(apiRequest: ExportRequest, caller: Caller, respond: Respond): void {
+  perform(apiRequest: ExportRequest, caller: Caller, respond: RespondCallback): void {
     const format = ({ isPaged }: ExportRequest, page: ExportResult) => {
-      if (page.type !== 'found') return failureResponse(page);
+      if (page.type !== 'found') return formatRangeFailure(page);
       return isPaged ? pageResponse(page) : streamResponse(new ExportStream(this.clock, page));
     };
     this.service.execute(caller, apiRequest, format, respond);

@@ -5,12 +5,12 @@ import type { HttpResponse } from '../../../platform/http/response.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseRequestKey, parseQuery, type SplitTarget } from '../key-path.js';
+import { parseRequestKey, parseQuery, type PathAndQuery } from '../key-path.js';
 import {} from './range-request.js';
-import { failureResponse, rangeJsonResponse } from './range-response.js';
+import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { malformedQuery } from '../../service/write.js';
 import { parseBooleanParameter } from '../request-fields.js';
@@ -25,7 +25,7 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
 
   constructor(private readonly service: KvService) {}
 
-  accept(_head: RequestHead, { path, query }: SplitTarget): HistoryCommand {
+  accept(_head: RequestHead, { path, query }: PathAndQuery): HistoryCommand {
     const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
     const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
     const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
@@ -45,7 +45,7 @@ export class HistoryEndpoint implements Endpoint<HistoryCommand> {
     };
   }
 
-  perform(command: HistoryCommand, caller: Caller, respond: Respond): void {
+  perform(command: HistoryCommand, caller: Caller, respond: RespondCallback): void {
     this.service.execute(caller, command, historyResponse, respond);
   }
 }
@@ -54,7 +54,7 @@ function historyResponse(
   { query: { key, hasValues } }: HistoryCommand,
   result: VersionsResult,
 ): HttpResponse {
-  if (result.type === 'notApplied') return failureResponse(result);
+  if (result.type === 'notApplied') return formatRangeFailure(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
     ...rowOf(change, hasValues),

@@ -4,14 +4,14 @@ import { KvorumError } from '../../../core/errors.js';
 import { jsonResponse, rejectOtherMethods, sendResponse } from '../../../platform/http/probe-routes.js';
 import { toAsciiJson, problemDetails, problemResponse } from '../../../platform/http/response.js';
 import { randomId } from '../../../platform/random.js';
-import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/import-file.js';
+import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/file-importer.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { AuthContext, RequestAuthorizer } from '../auth/authorizer.js';
 import { authorizeRequest } from '../auth/auth-middleware.js';
-import { parseQuery, splitTarget } from '../key-path.js';
+import { parseQuery, splitRequestTarget } from '../key-path.js';
 import {} from './range-request.js';
-import { checkIdempotencyKey, parseBooleanParameter, rejectConditions } from '../request-fields.js';
+import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
 import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
 import type { IncomingMessage } from 'node:http';
 
@@ -75,11 +75,11 @@ function toCaller(auth: AuthContext, request: Request): Caller {
 }
 
 function parseOptions(request: Request): RequestOptions {
-  rejectConditions({
+  rejectConditionalHeaders({
     ifMatch: request.get('If-Match') ?? null,
     ifNoneMatch: request.get('If-None-Match') ?? null,
   });
-  const parameters = parseQuery(splitTarget(request.originalUrl).query, importParameters);
+  const parameters = parseQuery(splitRequestTarget(request.originalUrl).query, importParameters);
   const onConflict = parameters.get('onConflict') ?? null;
   const missingOwner = parameters.get('missingOwner');
   const isDryRun = parseBooleanParameter(parameters, 'dryRun');

@@ -4,12 +4,16 @@ import type { Limits } from '../../../core/limits.js';
 import { operationFor } from '../../service/commands.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import type { SplitTarget } from '../key-path.js';
+import type { PathAndQuery } from '../key-path.js';
 import { parseKeyCommand, type KeyCommand } from './kv-request.js';
-import { getResponse, getVersionResponse, writeResponse } from './kv-response.js';
-import { enqueueResponse, incrementResponse, releaseResponse } from './transaction-response.js';
+import { formatGetResponse, formatGetVersionResponse, formatWriteResponse } from './kv-response.js';
+import {
+  formatEnqueueResponse,
+  formatIncrementResponse,
+  formatReleaseResponse,
+} from './transaction-response.js';
 
 export class KvEndpoint implements Endpoint<KeyCommand> {
   readonly executesCommands = true;
@@ -29,33 +33,33 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
     );
   }
 
-  accept(head: RequestHead, target: SplitTarget): KeyCommand {
+  accept(head: RequestHead, target: PathAndQuery): KeyCommand {
     const command = parseKeyCommand(head, target, this.limits);
     // Rejects an invalid request before its value is uploaded.
     operationFor(command).validate?.(command, null);
     return command;
   }
 
-  perform(command: KeyCommand, caller: Caller, respond: Respond, body: Uint8Array): void {
+  perform(command: KeyCommand, caller: Caller, respond: RespondCallback, body: Uint8Array): void {
     const { service } = this;
     switch (command.type) {
       case 'get':
-        return service.execute(caller, command, getResponse, respond);
+        return service.execute(caller, command, formatGetResponse, respond);
       case 'put':
         command.value = body;
-        return service.execute(caller, command, writeResponse, respond);
+        return service.execute(caller, command, formatWriteResponse, respond);
       case 'delete':
       case 'renew':
-        return service.execute(caller, command, writeResponse, respond);
+        return service.execute(caller, command, formatWriteResponse, respond);
       case 'getVersion':
-        return service.execute(caller, command, getVersionResponse, respond);
+        return service.execute(caller, command, formatGetVersionResponse, respond);
       case 'increment':
-        return service.execute(caller, command, incrementResponse, respond);
+        return service.execute(caller, command, formatIncrementResponse, respond);
       case 'enqueue':
         command.value = body;
-        return service.execute(caller, command, enqueueResponse, respond);
+        return service.execute(caller, command, formatEnqueueResponse, respond);
       case 'release':
-        return service.execute(caller, command, releaseResponse, respond);
+        return service.execute(caller, command, formatReleaseResponse, respond);
     }
   }
 }

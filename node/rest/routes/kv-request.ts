@@ -20,16 +20,16 @@ import {
   type Expiry,
 } from '../../service/write.js';
 import { parseVersion } from '../../service/versions.js';
-import { parseTagCondition, writePrecondition } from '../entity-tag.js';
+import { parseEntityTagCondition, parseWritePrecondition } from '../entity-tag.js';
 import type { RequestHead } from '../server/request-head.js';
-import { validateKey, parseRequestKey, kvPrefix, parseQuery, type SplitTarget } from '../key-path.js';
+import { validateKey, parseRequestKey, kvPrefix, parseQuery, type PathAndQuery } from '../key-path.js';
 import {
   checkIdempotencyKey,
   parseBooleanParameter,
   parseConsistency,
   parseDecimal,
   parseWaitMs,
-  rejectConditions,
+  rejectConditionalHeaders,
 } from '../request-fields.js';
 
 type PostCommand = IncrementCommand | RenewCommand | EnqueueCommand | ReleaseCommand;
@@ -65,7 +65,11 @@ const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+[ \t]*(?:;[\x20-\x
  * Parses the head of a single-key request into a command. The value of a put or enqueue is left empty,
  * because the body has not been read yet. Throws {@link KvorumError} if the request is invalid.
  */
-export function parseKeyCommand(head: RequestHead, { path, query }: SplitTarget, limits: Limits): KeyCommand {
+export function parseKeyCommand(
+  head: RequestHead,
+  { path, query }: PathAndQuery,
+  limits: Limits,
+): KeyCommand {
   const { method } = head;
   if (method === 'POST') return parsePost(head, path, parseQuery(query, postParameters), limits);
   if (method === 'PUT') {
@@ -77,7 +81,7 @@ export function parseKeyCommand(head: RequestHead, { path, query }: SplitTarget,
   if (head.isChunked || (head.contentLength ?? 0) > 0)
     throw new KvorumError('unexpected-body', `A ${method} request must not have a body.`);
   if (method !== 'DELETE') return parseGet(head, key, parameters);
-  const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
+  const condition = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   return { type: 'delete', key, condition, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
 }
 
@@ -86,8 +90,9 @@ function parseGet(
   key: Uint8Array,
   parameters: Parameters,
 ): GetCommand | GetVersionCommand {
-  const ifMatch = head.ifMatch === null ? null : parseTagCondition('If-Match', head.ifMatch);
-  const ifNoneMatch = head.ifNoneMatch === null ? null : parseTagCondition('If-None-Match', head.ifNoneMatch);
+  const ifMatch = head.ifMatch === null ? null : parseEntityTagCondition('If-Match', head.ifMatch);
+  const ifNoneMatch =
+    head.ifNoneMatch === null ? null : parseEntityTagCondition('If-None-Match', head.ifNoneMatch);
   const version = parameters.get('version');
   if (version !== undefined) {
     rejectOthers(parameters, 'version', []);
@@ -123,7 +128,7 @@ function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters, pa
     key,
     value: noValue,
     contentType: parseContentType(head),
-    condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
+    condition: parseWritePrecondition(head.ifMatch, head.ifNoneMatch),
     expiry: parseExpiry(parameters.get('ttl'), parameters.get('owner')),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
     waitMs: wait === undefined ? null : parseWaitMs(wait),
@@ -181,7 +186,7 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
     by: parseInteger(parameters, 'increment') ?? 0,
     min: parseInteger(parameters, 'min'),
     max: parseInteger(parameters, 'max'),
-    condition: writePrecondition(head.ifMatch, head.ifNoneMatch),
+    condition: parseWritePrecondition(head.ifMatch, head.ifNoneMatch),
     ttlMs: ttl === undefined ? null : toTtlMs(parseDecimal(ttl), 'ttl'),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
   };
@@ -193,7 +198,7 @@ function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewC
       'precondition-required',
       'A renewal requires If-Match with the version, or * for any.',
     );
-  const condition = writePrecondition(head.ifMatch, head.ifNoneMatch);
+  const condition = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   const ttlMs = toTtlMs(parseDecimal(seconds), 'renew');
   checkTransactionalCondition(condition, null);
   const version = condition.versions?.[0] ?? null;
@@ -203,7 +208,7 @@ function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewC
 function parseEnqueue(head: RequestHead, key: Uint8Array, parameters: Parameters): EnqueueCommand {
   const flag = parameters.get('enqueue');
   if (flag !== '' && flag !== 'true') throw malformedQuery('enqueue must be empty or true');
-  rejectConditions(head);
+  rejectConditionalHeaders(head);
   return {
     type: 'enqueue',
     key,
@@ -220,7 +225,7 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   const isNamed = mode === 'backoff' || mode === 'cancel';
   const field = 'release, unless it is backoff or cancel,';
   const retry = isNamed ? mode : toDelayMs(mode === '' ? 0 : parseDecimal(mode), claimSecondsMax, field);
-  const { type, versions } = writePrecondition(head.ifMatch, head.ifNoneMatch);
+  const { type, versions } = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
     throw new KvorumError(

@@ -65,7 +65,7 @@ export function withWaitedHeader(response: HttpResponse, waitedMs: number | unde
 }
 
 /** Formats the result of a put, delete or renewal. */
-export function writeResponse(command: WriteCommand, result: PutResult): HttpResponse {
+export function formatWriteResponse(command: WriteCommand, result: PutResult): HttpResponse {
   if (result.type !== 'applied') return withWaitedHeader(writeFailure(result), result.waitedMs);
   return command.type === 'delete'
     ? deleted(result)
@@ -129,12 +129,15 @@ function deleted(result: AppliedWrite): HttpResponse {
 }
 
 /** Formats the result of a read. */
-export function getResponse(_command: unknown, result: GetResult): HttpResponse {
+export function formatGetResponse(_command: unknown, result: GetResult): HttpResponse {
   return withWaitedHeader(readResponse(result), result.waitedMs);
 }
 
 /** Formats the result of a read of an earlier version. */
-export function getVersionResponse({ version }: GetVersionCommand, result: GetVersionResult): HttpResponse {
+export function formatGetVersionResponse(
+  { version }: GetVersionCommand,
+  result: GetVersionResult,
+): HttpResponse {
   if (result.type !== 'noValue') return readResponse(result);
   const text = formatVersion(version);
   if (result.cause === 'compacted')

@@ -3,11 +3,11 @@ import { problemResponse, type HttpResponse } from '../../../platform/http/respo
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { DeleteRangeResult } from '../../service/operations/delete-range.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, type SplitTarget } from '../key-path.js';
+import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { toErrorCode } from './kv-response.js';
-import { rejectConditions } from '../request-fields.js';
+import { rejectConditionalHeaders } from '../request-fields.js';
 import {
   parseRangeDelete,
   deletionParameters,
@@ -15,7 +15,7 @@ import {
   listParameters,
   type RangeCommand,
 } from './range-request.js';
-import { rangeJsonResponse, listResponse } from './range-response.js';
+import { rangeJsonResponse, formatListResponse } from './range-response.js';
 
 export class ListEndpoint implements Endpoint<RangeCommand> {
   readonly executesCommands = true;
@@ -23,14 +23,14 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
 
   constructor(private readonly service: KvService) {}
 
-  accept(head: RequestHead, { query }: SplitTarget): RangeCommand {
+  accept(head: RequestHead, { query }: PathAndQuery): RangeCommand {
     if (head.method !== 'DELETE') return parseListCommand(parseQuery(query, listParameters));
-    rejectConditions(head);
+    rejectConditionalHeaders(head);
     return parseRangeDelete(parseQuery(query, deletionParameters));
   }
 
-  perform(command: RangeCommand, caller: Caller, respond: Respond): void {
-    if (command.type === 'list') this.service.execute(caller, command, listResponse, respond);
+  perform(command: RangeCommand, caller: Caller, respond: RespondCallback): void {
+    if (command.type === 'list') this.service.execute(caller, command, formatListResponse, respond);
     else this.service.execute(caller, command, deleteRangeResponse, respond);
   }
 }

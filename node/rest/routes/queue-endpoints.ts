@@ -10,14 +10,24 @@ import { problemResponse, type HttpResponse } from '../../../platform/http/respo
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
-import { checkQueue, malformedQuery, toDelayMs, toTtlMs } from '../../service/write.js';
+import { checkQueueName, malformedQuery, toDelayMs, toTtlMs } from '../../service/write.js';
 import { formatVersion } from '../../service/versions.js';
-import { bodyTooLargeError, type Endpoint, type Respond } from '../endpoint.js';
+import { bodyTooLargeError, type Endpoint, type RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, validateKey, type SplitTarget } from '../key-path.js';
+import { parseQuery, validateKey, type PathAndQuery } from '../key-path.js';
 import { appliedWriteResponse, withWaitedHeader } from './kv-response.js';
-import { checkIdempotencyKey, parseDecimal, parseWaitMs, rejectConditions } from '../request-fields.js';
-import { jsonResponse, rejectionResponse, replayedHeaders, rowJson } from './transaction-response.js';
+import {
+  checkIdempotencyKey,
+  parseDecimal,
+  parseWaitMs,
+  rejectConditionalHeaders,
+} from '../request-fields.js';
+import {
+  jsonResponse,
+  rejectionResponse,
+  replayedHeaders,
+  transactionRowToJson,
+} from './transaction-response.js';
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import { redrive, type RedriveCommand, type RedriveResult } from '../../service/operations/redrive.js';
 
@@ -30,12 +40,12 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
 
   constructor(private readonly service: KvService) {}
 
-  accept(head: RequestHead, { query }: SplitTarget): ClaimCommand {
+  accept(head: RequestHead, { query }: PathAndQuery): ClaimCommand {
     const parameters = parseQuery(query, parameterNames);
     if (head.isChunked) throw bodyTooLargeError(this);
-    rejectConditions(head);
+    rejectConditionalHeaders(head);
     const queue = Buffer.from(parameters.get('prefix') ?? '');
-    checkQueue(queue, 'prefix', null);
+    checkQueueName(queue, 'prefix', null);
     const ttl = parseDecimal(parameters.get('ttl') ?? '30');
     if (!(ttl > 0 && ttl <= claimSecondsMax))
       throw malformedQuery(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);
@@ -50,7 +60,7 @@ export class ClaimEndpoint implements Endpoint<ClaimCommand> {
     };
   }
 
-  perform(command: ClaimCommand, caller: Caller, respond: Respond): void {
+  perform(command: ClaimCommand, caller: Caller, respond: RespondCallback): void {
     const format = (_command: ClaimCommand, result: ClaimResult) =>
       withWaitedHeader(claimResponse(command, result), result.waitedMs);
     this.service.execute(caller, command, format, respond);
@@ -81,7 +91,7 @@ function claimResponse({ ttlMs }: ClaimCommand, result: ClaimResult): HttpRespon
   if (result.type !== 'applied') return rejectionResponse(result);
   const { job, attempt, version } = result;
   const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedHeaders(result)];
-  return jsonResponse(200, { ...rowJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
+  return jsonResponse(200, { ...transactionRowToJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
 }
 
 /** `/v1/redrive`: moves a dead-lettered job back to its queue. */
@@ -91,10 +101,10 @@ export class RedriveEndpoint implements Endpoint<RedriveCommand> {
 
   constructor(private readonly service: KvService) {}
 
-  accept(head: RequestHead, { query }: SplitTarget): RedriveCommand {
+  accept(head: RequestHead, { query }: PathAndQuery): RedriveCommand {
     const key = validateKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesUpperBound);
     if (head.isChunked) throw bodyTooLargeError(this);
-    rejectConditions(head);
+    rejectConditionalHeaders(head);
     const command = {
       type: 'redrive',
       key,
@@ -105,7 +115,7 @@ export class RedriveEndpoint implements Endpoint<RedriveCommand> {
     return command;
   }
 
-  perform(command: RedriveCommand, caller: Caller, respond: Respond): void {
+  perform(command: RedriveCommand, caller: Caller, respond: RespondCallback): void {
     this.service.execute(caller, command, redriveResponse, respond);
   }
 }

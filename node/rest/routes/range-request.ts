@@ -20,7 +20,7 @@ import { parseBooleanParameter, parseConsistency } from '../request-fields.js';
 
 type Parameters = ReadonlyMap<string, string>;
 
-export const rowsMax = 1_000;
+export const maxRowsPerPage = 1_000;
 export const rangeParameters = ['prefix', 'start', 'end'];
 export const listParameters = [
   ...rangeParameters,
@@ -88,7 +88,7 @@ export function parseRangeDelete(parameters: Parameters): RangeCommand {
         : 'all cannot be combined with a range',
     );
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
-  return { type: 'list', query: rangeQuery(range, rowsMax, 'count'), includeTtl: false };
+  return { type: 'list', query: rangeQuery(range, maxRowsPerPage, 'count'), includeTtl: false };
 }
 
 const pageOnlyParameters = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']);
@@ -124,8 +124,9 @@ function parseBytes(parameters: Parameters, name: string, bytesMax = keyBytesUpp
 }
 
 function parseLimit(parameters: Parameters): number {
-  const text = parameters.get('limit') ?? String(rowsMax);
+  const text = parameters.get('limit') ?? String(maxRowsPerPage);
   const limit = /^\d{1,4}$/.test(text) ? Number(text) : 0;
-  if (limit < 1 || limit > rowsMax) throw malformedQuery(`limit must be an integer from 1 to ${rowsMax}`);
+  if (limit < 1 || limit > maxRowsPerPage)
+    throw malformedQuery(`limit must be an integer from 1 to ${maxRowsPerPage}`);
   return limit;
 }

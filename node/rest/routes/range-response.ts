@@ -11,7 +11,7 @@ import { jsonResponse } from './transaction-response.js';
 
 export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
 
-export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
+export function rangeRowToJson({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
   if (version === null) return { prefix: decodeKey(key) };
   return {
     key: decodeKey(key),
@@ -22,18 +22,18 @@ export function jsonRow({ key, version, contentType, value }: RangeRow, hasValue
 }
 
 /** Formats a page of a listing, or a count. */
-export function listResponse({ query: { wanted } }: ListCommand, result: ListResult): HttpResponse {
-  if (result.type !== 'found') return failureResponse(result);
+export function formatListResponse({ query: { wanted } }: ListCommand, result: ListResult): HttpResponse {
+  if (result.type !== 'found') return formatRangeFailure(result);
   const { rows, count, after } = result;
   if (wanted === 'count') return rangeJsonResponse({ count });
   const keys = rows.map((row) => ({
-    ...jsonRow(row, wanted === 'values'),
+    ...rangeRowToJson(row, wanted === 'values'),
     ...remainingTtlSeconds(row.remainingMs),
   }));
   return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
 }
 
-export function failureResponse(failure: RangeFailure): HttpResponse {
+export function formatRangeFailure(failure: RangeFailure): HttpResponse {
   return problemResponse(toErrorCode(failure.reason), `The keys could not be read: ${failure.detail}`);
 }
 

@@ -21,7 +21,7 @@ import {
   installLoopbackDetection,
   authorizeRequest,
 } from '../auth/auth-middleware.js';
-import { parseRequestKey, parseQuery, splitTarget } from '../key-path.js';
+import { parseRequestKey, parseQuery, splitRequestTarget } from '../key-path.js';
 import { openApi30Document, openApiDocument } from '../openapi/openapi.js';
 import {
   addProbeRoutes,
@@ -87,7 +87,7 @@ export function createStatusApp(options: StatusAppOptions): Express {
   app.use((request, response, next) => {
     const requestId = sanitizeRequestId(request.get(requestIdHeader) ?? null);
     if (requestId !== '') response.setHeader(requestIdHeader, requestId);
-    const { path, query } = splitTarget(request.url);
+    const { path, query } = splitRequestTarget(request.url);
     if (query !== '') parseQuery(query, parametersOf(path));
     next();
   });
@@ -132,7 +132,7 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
     sendWithoutNulls(response, statusProviders.status());
   });
   addGetRoute(app, explainPath, async (request, response) => {
-    const { path, query } = splitTarget(request.originalUrl);
+    const { path, query } = splitRequestTarget(request.originalUrl);
     const key = parseRequestKey(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
     const isOwn = request.get(localViewHeader) !== undefined;
     authorizeRequest(authorizer, request, { type: 'explain', key, isOwn });
@@ -140,7 +140,7 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
   });
   addGetRoute(app, activityPath, async (request, response) => {
     authorizeRequest(authorizer, request, { type: 'view' });
-    const { query } = splitTarget(request.originalUrl);
+    const { query } = splitRequestTarget(request.originalUrl);
     sendWithoutNulls(
       response,
       await statusProviders.activity(parseSlot(parseQuery(query, ['since']).get('since'))),

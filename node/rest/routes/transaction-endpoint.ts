@@ -7,15 +7,15 @@ import type { Limits } from '../../../core/limits.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, type SplitTarget } from '../key-path.js';
-import { checkIdempotencyKey, rejectConditions } from '../request-fields.js';
-import { transactionResponse } from './transaction-response.js';
+import { parseQuery, type PathAndQuery } from '../key-path.js';
+import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
+import { formatTransactionResponse } from './transaction-response.js';
 import * as z from 'zod';
 import { delaySecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/model/transaction.js';
-import { boundedArray, operationUnion, strictRow, validate } from '../../service/json-validation.js';
+import { boundedArray, operationUnion, strictObjectSchema, validate } from '../../service/json-validation.js';
 import { withCurrentNames } from '../../service/legacy-names.js';
 import * as fields from '../../service/write-fields.js';
 import { secondsToMs } from '../../service/write.js';
@@ -42,9 +42,9 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
    * Validates the request head and returns an empty transaction as a placeholder, so that the client can be
    * authenticated before the body is read.
    */
-  accept(head: RequestHead, { query }: SplitTarget): TransactionCommand {
+  accept(head: RequestHead, { query }: PathAndQuery): TransactionCommand {
     parseQuery(query, []);
-    rejectConditions(head);
+    rejectConditionalHeaders(head);
     const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
     return { type: 'transaction', conditions: [], writes: [], reads: [], idempotencyKey };
   }
@@ -53,19 +53,19 @@ export class TransactionEndpoint implements Endpoint<TransactionCommand> {
     return parseTransaction(body, idempotencyKey, this.limits);
   }
 
-  perform(command: TransactionCommand, caller: Caller, respond: Respond): void {
-    this.service.execute(caller, command, transactionResponse, respond);
+  perform(command: TransactionCommand, caller: Caller, respond: RespondCallback): void {
+    this.service.execute(caller, command, formatTransactionResponse, respond);
   }
 }
 
 const onlyTrue = z.literal(true, 'must be true').optional();
-const condition = strictRow(
+const condition = strictObjectSchema(
   { key: fields.keyField, version: fields.versionField.optional(), absent: onlyTrue, exists: onlyTrue },
   { exactlyOne: ['version', 'absent', 'exists'] },
 ).describe('Has exactly one of `version`, `absent` and `exists`.');
 
 const integer = z.int('must be an integer of at most 2^53 - 1').meta({ format: 'int64' });
-const increment = strictRow(
+const increment = strictObjectSchema(
   {
     op: z.literal('increment'),
     ...fields.conditionalShape,
@@ -74,12 +74,12 @@ const increment = strictRow(
     max: integer.nullish(),
     ttl: fields.ttlField.optional(),
   },
-  { atMostOne: [fields.conditionNames] },
+  { atMostOne: [fields.conditionFieldNames] },
 );
 
 const delayMessage = `must be a number of seconds from 0 to ${delaySecondsMax}`;
 const delay = z.number(delayMessage).min(0, delayMessage).max(delaySecondsMax, delayMessage);
-const enqueue = strictRow(
+const enqueue = strictObjectSchema(
   {
     op: z.literal('enqueue'),
     key: fields.keyField,
@@ -87,8 +87,10 @@ const enqueue = strictRow(
     delay: delay.describe('Seconds before an enqueued job can be claimed.').optional(),
   },
   {
-    exactlyOne: fields.valueNames,
-    documented: [{ properties: { key: { pattern: fields.tagPattern, maxLength: maxQueueNameBytes } } }],
+    exactlyOne: fields.valueFieldNames,
+    documented: [
+      { properties: { key: { pattern: fields.hashTagKeyPattern, maxLength: maxQueueNameBytes } } },
+    ],
   },
 );
 
@@ -101,7 +103,7 @@ const write = operationUnion([
 
 const isEmpty = { maxItems: 0 };
 /** Schema of a transaction request body. Each list may be null, which is how Go serializes an empty slice. */
-export const transactionSchema = strictRow(
+export const transactionSchema = strictObjectSchema(
   {
     if: boundedArray(condition, transactionItemsMax).nullish(),
     do: boundedArray(z.preprocess(withCurrentNames, write), transactionItemsMax).nullish(),

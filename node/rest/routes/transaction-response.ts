@@ -29,7 +29,7 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
 };
 
 /** Returns the JSON form of a row that a transaction has read. */
-export function rowJson({ key, version, contentType, value }: TransactionRow): object {
+export function transactionRowToJson({ key, version, contentType, value }: TransactionRow): object {
   if (version === null) return { key: decodeKey(key), absent: true };
   return {
     key: decodeKey(key),
@@ -58,7 +58,7 @@ export function rejectionResponse(failure: TransactionFailure): HttpResponse {
   const detail = `Nothing was applied: ${reason}.`;
   const response = problemResponse(code, detail);
   if (failure.rows === null) return response;
-  const body = { ...problemDetails(code, detail), rows: failure.rows.map(rowJson) };
+  const body = { ...problemDetails(code, detail), rows: failure.rows.map(transactionRowToJson) };
   return { ...response, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
@@ -81,33 +81,33 @@ export function replayedHeaders(result: { type: string; replayed?: boolean }): r
   return result.replayed === true ? ['Idempotency-Replayed', 'true'] : [];
 }
 
-export function transactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
+export function formatTransactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
   if (result.type !== 'applied' && result.type !== 'unchanged') return rejectionResponse(result);
   const { numbers, enqueued, rows, isTruncated } = result;
   const body = {
     ...(result.type === 'applied' ? { version: formatVersion(result.version) } : {}),
     ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
     ...(enqueued.length > 0 ? { enqueued: enqueued.map(decodeKey) } : {}),
-    rows: rows.map(rowJson),
+    rows: rows.map(transactionRowToJson),
     ...(isTruncated ? { truncated: true } : {}),
   };
   return jsonResponse(200, body, replayedHeaders(result));
 }
 
-export function incrementResponse({ key }: IncrementCommand, result: IncrementResult): HttpResponse {
+export function formatIncrementResponse({ key }: IncrementCommand, result: IncrementResult): HttpResponse {
   if (result.type !== 'applied') return keyRejectionResponse(result);
   const version = formatVersion(result.version);
   const body = { key: decodeKey(key), value: result.value, version };
   return jsonResponse(200, body, ['ETag', `"${version}"`, ...replayedHeaders(result)]);
 }
 
-export function enqueueResponse(_command: unknown, result: EnqueueResult): HttpResponse {
+export function formatEnqueueResponse(_command: unknown, result: EnqueueResult): HttpResponse {
   return result.type === 'applied'
     ? appliedWriteResponse(result.job, { ...result, created: true })
     : rejectionResponse(result);
 }
 
-export function releaseResponse({ key, version }: ReleaseCommand, result: ReleaseResult): HttpResponse {
+export function formatReleaseResponse({ key, version }: ReleaseCommand, result: ReleaseResult): HttpResponse {
   if (result.type !== 'applied' && result.type !== 'unchanged') return keyRejectionResponse(result);
   const text = formatVersion(result.type === 'applied' ? result.version : version);
   const deadLetter = result.type === 'applied' ? result.deadLetter : null;

@@ -4,11 +4,11 @@ import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import { invalidWatchError, type WatchCommand } from '../../service/watch/watch-command.js';
 import type { ApiMetrics } from '../api-metrics.js';
-import type { Endpoint, Respond } from '../endpoint.js';
+import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
-import { parseQueryLists, type SplitTarget } from '../key-path.js';
-import { pollResponse, WatchStream } from './watch-stream.js';
-import { ChangePoll } from '../../service/watch/change-poll.js';
+import { parseQueryLists, type PathAndQuery } from '../key-path.js';
+import { formatLongPollResponse, WatchStream } from './watch-stream.js';
+import { LongPollWatch } from '../../service/watch/long-poll-watch.js';
 import { Buffer } from 'node:buffer';
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
@@ -28,19 +28,19 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
 
   constructor(private readonly services: { service: KvService; metrics: Pick<ApiMetrics, 'count'> }) {}
 
-  accept(head: RequestHead, { query }: SplitTarget): WatchCommand {
+  accept(head: RequestHead, { query }: PathAndQuery): WatchCommand {
     return parseWatch(query, head.lastEventId);
   }
 
-  perform(command: WatchCommand, caller: Caller, send: Respond): void {
+  perform(command: WatchCommand, caller: Caller, send: RespondCallback): void {
     const { service, metrics } = this.services;
     const respond = (response: HttpResponse) => {
       metrics.count(caller.method, response.status);
       send(response);
     };
     if (command.waitMs !== null) {
-      const poll = new ChangePoll(service.watchScope(caller, command), command.waitMs, (result) =>
-        respond(pollResponse(result, command.hasValues)),
+      const poll = new LongPollWatch(service.watchScope(caller, command), command.waitMs, (result) =>
+        respond(formatLongPollResponse(result, command.hasValues)),
       );
       caller.onRevoked(() => poll.end());
       return poll.start();

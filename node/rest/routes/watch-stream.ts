@@ -12,11 +12,11 @@ import {
 } from '../../../platform/http/response.js';
 import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream.js';
 import { continuesTransaction, type Change } from '../../cluster/watch/change.js';
-import { jsonRow } from './range-response.js';
-import type { Respond } from '../endpoint.js';
+import { rangeRowToJson } from './range-response.js';
+import type { RespondCallback } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import { valueFields } from '../../../platform/value-fields.js';
-import type { PollResult } from '../../service/watch/change-poll.js';
+import type { PollResult } from '../../service/watch/long-poll-watch.js';
 import { jsonResponse } from './transaction-response.js';
 import { contentTypeField, decodeKey } from '../../service/json-fields.js';
 
@@ -24,7 +24,7 @@ export interface WatchStreamOptions {
   hasValues: boolean;
   /** Creates the watch whose events go to `sink`. */
   watch: (sink: ChangeSink) => ChangeStream;
-  respond: Respond;
+  respond: RespondCallback;
   /** Called once, when the stream has closed. */
   closed: (stream: WatchStream) => void;
 }
@@ -62,7 +62,7 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   rows(rows: readonly RangeRow[], cursor: string): boolean {
     const { hasValues } = this.options;
     // As in the event for a change, the content type accompanies the value.
-    const data = (row: RangeRow) => jsonRow(hasValues ? row : { ...row, contentType: '' }, hasValues);
+    const data = (row: RangeRow) => rangeRowToJson(hasValues ? row : { ...row, contentType: '' }, hasValues);
     const events = rows.map((row) => Buffer.from(formatServerSentEvent('put', data(row))));
     return this.write([idLine(cursor), ...events]);
   }
@@ -211,7 +211,7 @@ function changeEvent(change: Change, hasValue: boolean, isPart: boolean): Buffer
 }
 
 /** Formats the result of a long poll. */
-export function pollResponse(result: PollResult, hasValues: boolean): HttpResponse {
+export function formatLongPollResponse(result: PollResult, hasValues: boolean): HttpResponse {
   if (result.type !== 'changes') return watchFailureResponse(result.type);
   const changes = result.changes.map((change) => ({
     ...changeRow(change, hasValues),

@@ -56,7 +56,7 @@ function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Array | n
   return unread.length < contentLength ? null : allocateCopy(unread.subarray(0, contentLength));
 }
 
-export class SizedBody implements Body {
+export class FixedLengthBody implements Body {
   private readonly buffer: GrowableBuffer;
 
   constructor(
@@ -199,7 +199,7 @@ export class BodyReader {
     const budget = { take: (bytes: number) => this.reserve(bytes) };
     this.body = head.isChunked
       ? new ChunkedBody(endpoint.bodyBytesMax, budget, () => bodyTooLargeError(endpoint))
-      : new SizedBody(head.contentLength ?? 0, budget);
+      : new FixedLengthBody(head.contentLength ?? 0, budget);
   }
 
   /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */

@@ -18,7 +18,7 @@ import { KvorumError } from '../../../core/errors.js';
 import { receiveBytes, type SocketSubscription } from '../../../platform/shared-read-buffer.js';
 import { preflightHeaders } from '../../../platform/http/origin-guard.js';
 import type { ServedRoute } from '../data-routes.js';
-import { splitTarget } from '../key-path.js';
+import { splitRequestTarget } from '../key-path.js';
 import {
   errorResponse,
   type HttpResponse,
@@ -231,7 +231,7 @@ export class Connection {
   private route(head: RequestHead, keepAlive: boolean, headLength: number): boolean {
     if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'CONNECT is not supported.');
     this.request.enter(head);
-    const target = splitTarget(head.target);
+    const target = splitRequestTarget(head.target);
     const route = this.context.routes.find(target.path);
     if (route === null) {
       this.detach((socket, unread) => this.context.handOver(socket, unread));

@@ -8,7 +8,7 @@ import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/origin-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
-import type { Caller, Tagged } from '../../service/operation.js';
+import type { Caller, HasTypeField } from '../../service/operation.js';
 import {
   VerificationPendingError,
   type AuthenticationCache,
@@ -18,11 +18,11 @@ import {
 import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
 import type { ServedRoute } from '../data-routes.js';
-import type { SplitTarget } from '../key-path.js';
+import type { PathAndQuery } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ConnectionContext } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
-import type { Respond } from '../endpoint.js';
+import type { RespondCallback } from '../endpoint.js';
 
 type Context = Pick<
   ConnectionContext<never>,
@@ -37,7 +37,7 @@ export class CurrentRequest implements AuthContext, Caller {
   authorization: string | null = null;
   traceparent: string | null = null;
   bodyBytes = 0;
-  authorized: Tagged | null = null;
+  authorized: HasTypeField | null = null;
   /** Authentication cache that persists across the connection's requests. */
   readonly authCache: AuthenticationCache = { authorization: null, client: null };
   client: AuthenticatedClient | null = null;
@@ -116,7 +116,7 @@ export class CurrentRequest implements AuthContext, Caller {
   }
 
   /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */
-  accept(route: ServedRoute, head: RequestHead, target: SplitTarget): void {
+  accept(route: ServedRoute, head: RequestHead, target: PathAndQuery): void {
     const apiRequest = route.accept(head, target);
     this.verification = this.authorize(apiRequest);
     this.apiRequest = apiRequest;
@@ -138,7 +138,7 @@ export class CurrentRequest implements AuthContext, Caller {
     }
   }
 
-  perform(route: ServedRoute, body: Uint8Array, respond: Respond): void {
+  perform(route: ServedRoute, body: Uint8Array, respond: RespondCallback): void {
     let { apiRequest } = this;
     if (apiRequest === null) throw new Error('the connection has no accepted request to execute');
     if (this.verification !== null) {
@@ -173,7 +173,7 @@ export class CurrentRequest implements AuthContext, Caller {
     route: ServedRoute,
     apiRequest: ApiRequest,
     body: Uint8Array,
-    respond: Respond,
+    respond: RespondCallback,
   ): void {
     try {
       this.verification = this.authorize(apiRequest);

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { hasHashTag } from '../../../core/ring/hash.js';
-import { quoted, validate } from '../json-validation.js';
+import { quoteFieldName, validate } from '../json-validation.js';
 import { withCurrentNames } from '../legacy-names.js';
 import { malformedBody } from '../json-fields.js';
 import { deleteSchema, putSchema, toDelete, toPut } from '../write-fields.js';
@@ -89,5 +89,5 @@ export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
  */
 export function describeRowError({ key }: Fields, error: KvorumError): string {
   const reason = error.detail.replace(/^Nothing was applied: /, '').replace(/\.$/, '');
-  return typeof key === 'string' ? `${reason}; the key is ${quoted(key)}` : reason;
+  return typeof key === 'string' ? `${reason}; the key is ${quoteFieldName(key)}` : reason;
 }

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
-import { KeyOrderedRun, readWeight } from '../../cluster/coordinator/batch.js';
+import { KeyOrderedBatchExecutor, readWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
 import { recordNoOpWrite } from '../no-op-write.js';
 import {
@@ -238,7 +238,7 @@ function runAll<Item extends { write: Write }>(
   perform: (item: Item, onItemDone: () => void) => void,
 ): Promise<void> {
   return new Promise((done) => {
-    new KeyOrderedRun(items, {
+    new KeyOrderedBatchExecutor(items, {
       keyOf: ({ write }) => toKeyString(write.key),
       weightOf: () => weight,
       run: (item, _index, onItemDone) => perform(item, onItemDone),

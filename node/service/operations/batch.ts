@@ -1,7 +1,7 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
-import { KeyOrderedRun, readWeight } from '../../cluster/coordinator/batch.js';
-import type { Caller, Operation, OperationContext, Tagged } from '../operation.js';
+import { KeyOrderedBatchExecutor, readWeight } from '../../cluster/coordinator/batch.js';
+import type { Caller, Operation, OperationContext, HasTypeField } from '../operation.js';
 import { recordNoOpWrite } from '../no-op-write.js';
 import { malformedBody } from '../json-fields.js';
 import { deleteKey, type DeleteCommand } from './delete.js';
@@ -35,7 +35,7 @@ export interface BatchResult {
 
 const itemOperations = { get, put, delete: deleteKey, renew };
 
-function operationFor(item: BatchItem): Operation<BatchItem, BatchItemResult & Tagged> {
+function operationFor(item: BatchItem): Operation<BatchItem, BatchItemResult & HasTypeField> {
   return itemOperations[item.type];
 }
 
@@ -61,7 +61,7 @@ export const batch: Operation<BatchCommand, BatchResult> = {
       return { ...result, row: { ...result.row, value: new Uint8Array(result.row.value) } };
     };
     const runItem = itemRunner(items, caller, context);
-    new KeyOrderedRun(items, {
+    new KeyOrderedBatchExecutor(items, {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: ({ type }) => (type === 'get' ? readWeight : 1),
       run: (item, index, onItemDone) =>

@@ -3,9 +3,9 @@ import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
-import type { WaitResult } from '../key-wait.js';
+import type { WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { checkQueue } from '../write.js';
+import { checkQueueName } from '../write.js';
 import {
   defaultOperationFields,
   idempotencyConflict,
@@ -45,7 +45,7 @@ export type ClaimResult = WaitResult<Outcome>;
 export const claim: Operation<ClaimCommand, ClaimResult> = {
   access: 'write',
 
-  validate: ({ queue }, where) => checkQueue(queue, 'prefix', where),
+  validate: ({ queue }, where) => checkQueueName(queue, 'prefix', where),
 
   // A claim can return and rewrite any job. The dead-letter queue is within the same prefix.
   permissions: ({ queue }) => [

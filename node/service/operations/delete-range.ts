@@ -14,7 +14,7 @@ import {
   dependentsMarkerKey,
   dependentRecordRange,
 } from '../../../core/protocol/model/dependent-keys.js';
-import { KeyOrderedRun } from '../../cluster/coordinator/batch.js';
+import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import type { StoreFailure, WriteResult } from '../store-operations.js';
 import { deleteKey, type DeleteCommand } from './delete.js';
@@ -96,7 +96,7 @@ class RangeDeletion {
   }
 
   private deleteRows(rows: readonly RangeRow[], done: () => void): void {
-    new KeyOrderedRun(rows.map(deletionOf), {
+    new KeyOrderedBatchExecutor(rows.map(deletionOf), {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: () => 1,
       run: (command, _index, onItemDone) =>

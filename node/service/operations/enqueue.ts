@@ -3,7 +3,7 @@ import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { Operation } from '../operation.js';
-import { checkQueue } from '../write.js';
+import { checkQueueName } from '../write.js';
 import {
   defaultOperationFields,
   runTransaction,
@@ -12,7 +12,7 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 
-export interface Enqueue {
+export interface EnqueueFields {
   type: 'enqueue';
   /** The name of the queue. */
   key: Uint8Array;
@@ -22,7 +22,7 @@ export interface Enqueue {
   delayMs: number;
 }
 
-export interface EnqueueCommand extends Enqueue {
+export interface EnqueueCommand extends EnqueueFields {
   /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
@@ -34,18 +34,23 @@ export type EnqueueResult = (AppliedWrite & { job: Uint8Array }) | TransactionFa
  * Returns the permissions that an enqueue requires. They cover the whole queue, because the job's key is not
  * known in advance.
  */
-export function permissionsOfEnqueue({ key }: Enqueue): RequiredPermission[] {
+export function permissionsOfEnqueue({ key }: EnqueueFields): RequiredPermission[] {
   return [{ verb: 'write', keys: rangeOfPrefix(key) }];
 }
 
 /** Returns the transaction operations of an enqueue. */
-export function operationsOfEnqueue({ key, value, contentType, delayMs }: Enqueue): TransactionOperation[] {
+export function operationsOfEnqueue({
+  key,
+  value,
+  contentType,
+  delayMs,
+}: EnqueueFields): TransactionOperation[] {
   return [{ ...defaultOperationFields, type: 'append', key, value, contentType, by: delayMs }];
 }
 
 export const enqueue: Operation<EnqueueCommand, EnqueueResult> = {
   access: 'write',
-  validate: ({ key }, where) => checkQueue(key, 'key', where),
+  validate: ({ key }, where) => checkQueueName(key, 'key', where),
   permissions: permissionsOfEnqueue,
 
   run(command, caller, context, done) {

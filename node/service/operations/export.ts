@@ -6,11 +6,11 @@ import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import {
   concurrentReadsMax,
   listWithExpiry,
-  readDelays,
+  readJobDelays,
   createPageReader,
   ReadFailure,
   readRemainingTtl,
-  type ExpiringRow,
+  type RowWithExpiry,
   type PageReader,
 } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
@@ -67,10 +67,10 @@ async function readPage(
     return !omitsExpiring || remainingMs === undefined;
   });
   let owners: Map<string, number | null>;
-  let delays: Map<ExpiringRow, number>;
+  let delays: Map<RowWithExpiry, number>;
   try {
     owners = await readOwners(store, included);
-    delays = await readDelays(store, query, included);
+    delays = await readJobDelays(store, query, included);
   } catch (error) {
     if (error instanceof ReadFailure) return error.outcome;
     throw error;
@@ -96,7 +96,7 @@ async function readPage(
  */
 async function readOwners(
   store: PageReader,
-  rows: readonly ExpiringRow[],
+  rows: readonly RowWithExpiry[],
 ): Promise<Map<string, number | null>> {
   const times = new Map<string, number | null>();
   const owners = new Map(
@@ -120,7 +120,7 @@ async function readOwners(
  * `expiresAt`.
  */
 function formatRow(
-  { key, value, contentType, version, owner }: ExpiringRow,
+  { key, value, contentType, version, owner }: RowWithExpiry,
   remainingMs: number,
   delayMs: number | undefined,
   wallMs: number,

@@ -6,7 +6,7 @@ import type {
   Version,
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
-import { KeyWait, type WaitResult } from '../key-wait.js';
+import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import {
   defaultOperationFields,
@@ -57,7 +57,7 @@ export type ReadResult =
 export type GetResult = WaitResult<ReadResult>;
 
 /** Returns the command for an unconditional, linearizable read. */
-export function getCommand(key: Uint8Array): GetCommand {
+export function createGetCommand(key: Uint8Array): GetCommand {
   const options = { minVersion: null, headOnly: false, includeTtl: false, waitMs: 0 };
   return { type: 'get', key, consistency: 'linearizable', ...options, ifMatch: null, ifNoneMatch: null };
 }
@@ -113,7 +113,7 @@ function waitForChange(
   // Without a version to compare with, the caller waits until the key exists.
   const shouldWait = ({ type }: ReadResult) =>
     type === 'notModified' || (type === 'missing' && ifNoneMatch === null);
-  new KeyWait({ key, waitMs, attempt, shouldWait, done }, context, caller).start();
+  new KeyChangeWaiter({ key, waitMs, attempt, shouldWait, done }, context, caller).start();
 }
 
 /** Reads the key and its expiry time atomically, in a read-only transaction. */

@@ -6,7 +6,7 @@ import type {
   HistoricalVersion,
 } from '../../../core/protocol/messages/history.js';
 import type { NotApplied } from '../../../core/protocol/model/operation.js';
-import { KeyOrderedRun } from '../../cluster/coordinator/batch.js';
+import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { formatVersion } from '../versions.js';
 
@@ -24,7 +24,7 @@ export interface HistoryCommand {
 export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /**
- * The weight of one history lookup in the concurrency limit of `KeyOrderedRun`. It allows four concurrent
+ * The weight of one history lookup in the concurrency limit of `KeyOrderedBatchExecutor`. It allows four concurrent
  * lookups by default, because a worker accepts only a few history reads at a time.
  */
 const lookupWeight = 64;
@@ -58,7 +58,7 @@ function findExpiring(
   let failure: NotApplied | null = null;
   const query = { key: expiryRecordKey(key), throughSeq: 0, limit: 1, hasValues: false };
   const puts = changes.filter(({ isDelete }) => !isDelete);
-  new KeyOrderedRun(puts, {
+  new KeyOrderedBatchExecutor(puts, {
     keyOf: ({ version }) => formatVersion(version),
     weightOf: () => lookupWeight,
     run: (change, _index, onItemDone) =>

@@ -12,7 +12,7 @@ import {
 } from '../store-operations.js';
 import { checkExpiringKey, checkTransactionalCondition, type Condition } from '../write.js';
 
-export interface Increment {
+export interface IncrementFields {
   type: 'increment';
   key: Uint8Array;
   by: number;
@@ -24,7 +24,7 @@ export interface Increment {
   ttlMs: number | null;
 }
 
-export interface IncrementCommand extends Increment {
+export interface IncrementCommand extends IncrementFields {
   /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
 }
@@ -32,13 +32,13 @@ export interface IncrementCommand extends Increment {
 export type IncrementResult = (AppliedWrite & { value: number | undefined }) | TransactionFailure;
 
 /** Throws `KvorumError` if an increment is invalid. */
-export function checkIncrement({ key, condition, ttlMs }: Increment, where: string | null): void {
+export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where: string | null): void {
   checkTransactionalCondition(condition, where);
   if (ttlMs !== null) checkExpiringKey(key, where);
 }
 
 /** Returns the permissions for an increment, whose result reveals the value. */
-export function permissionsOfIncrement({ key }: Increment): RequiredPermission[] {
+export function permissionsOfIncrement({ key }: IncrementFields): RequiredPermission[] {
   return [
     { verb: 'write', keys: key },
     { verb: 'read', keys: key },
@@ -46,7 +46,7 @@ export function permissionsOfIncrement({ key }: Increment): RequiredPermission[]
 }
 
 /** Returns the transaction operations of an increment. */
-export function operationsOfIncrement({ key, by, min, max, ttlMs }: Increment): TransactionOperation[] {
+export function operationsOfIncrement({ key, by, min, max, ttlMs }: IncrementFields): TransactionOperation[] {
   const add: TransactionOperation = { ...defaultOperationFields, type: 'increment', key, by, min, max };
   return ttlMs === null ? [add] : [add, { ...defaultOperationFields, type: 'limit', key, by: ttlMs }];
 }

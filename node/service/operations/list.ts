@@ -2,7 +2,7 @@
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
 import type { NotApplied } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
-import { lastKeyOf, listWithExpiry, createPageReader, type ExpiringPage } from '../list-with-expiry.js';
+import { lastKeyOf, listWithExpiry, createPageReader, type PageWithExpiry } from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
 import { malformedQuery } from '../write.js';
 
@@ -16,7 +16,7 @@ export interface ListCommand {
   includeTtl: boolean;
 }
 
-export type ListResult = (ExpiringPage & { count?: number }) | NotApplied;
+export type ListResult = (PageWithExpiry & { count?: number }) | NotApplied;
 
 const noBytes = new Uint8Array(0);
 

@@ -1,6 +1,6 @@
 /** Writes one key. A put with an expiry and the condition that the key is absent acquires a lock. */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import { KeyWait, type WaitResult } from '../key-wait.js';
+import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
 import { checkPut, isIfAbsent, malformedQuery, permissionsOfWrite, type Put } from '../write.js';
@@ -53,7 +53,7 @@ function waitForLock(
     putWithExpiry(command, caller, context, attempted);
   // Waiting for the key would not bring back a missing owner.
   const shouldWait = (result: Attempt) => result.type === 'preconditionFailed' && result.cause === undefined;
-  new KeyWait({ key: command.key, waitMs, attempt, shouldWait, done }, context, caller).start();
+  new KeyChangeWaiter({ key: command.key, waitMs, attempt, shouldWait, done }, context, caller).start();
 }
 
 function putWithExpiry(

@@ -2,7 +2,7 @@
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation } from '../operation.js';
 import {
-  keyTransaction,
+  singleKeyTransaction,
   defaultOperationFields,
   decodeTransactionOutcome,
   type AppliedWrite,
@@ -42,7 +42,13 @@ export const renew: Operation<RenewCommand, RenewResult> = {
   run(command, caller, context, done) {
     const { key, ttlMs, idempotencyKey } = command;
     const expire = { ...defaultOperationFields, type: 'expire', key, by: ttlMs } as const;
-    const operation = keyTransaction(key, conditionOf(command), [expire], idempotencyKey, context.limits);
+    const operation = singleKeyTransaction(
+      key,
+      conditionOf(command),
+      [expire],
+      idempotencyKey,
+      context.limits,
+    );
     context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
   },
 };

@@ -15,7 +15,7 @@ import {
 } from '../../../core/protocol/model/transaction.js';
 import { hashTagOf } from '../../../core/ring/hash.js';
 import type { Operation } from '../operation.js';
-import { checkPut, checkQueue, permissionsOfWrite, type Write } from '../write.js';
+import { checkPut, checkQueueName, permissionsOfWrite, type Write } from '../write.js';
 import { malformedBody } from '../json-fields.js';
 import {
   defaultOperationFields,
@@ -27,15 +27,15 @@ import {
   type CommittedTransaction,
   type TransactionFailure,
 } from '../store-operations.js';
-import { operationsOfEnqueue, permissionsOfEnqueue, type Enqueue } from './enqueue.js';
+import { operationsOfEnqueue, permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
 import {
   checkIncrement,
   operationsOfIncrement,
   permissionsOfIncrement,
-  type Increment,
+  type IncrementFields,
 } from './increment.js';
 
-export type TransactionWrite = Write | Increment | Enqueue;
+export type TransactionWrite = Write | IncrementFields | EnqueueFields;
 
 export interface TransactionCommand {
   type: 'transaction';
@@ -74,7 +74,7 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
     for (const [index, write] of command.writes.entries()) {
       if (write.type === 'put') checkPut(write, `do ${index}`);
       else if (write.type === 'increment') checkIncrement(write, `do ${index}`);
-      else if (write.type === 'enqueue') checkQueue(write.key, 'key', `do ${index}`);
+      else if (write.type === 'enqueue') checkQueueName(write.key, 'key', `do ${index}`);
     }
     checkKeys(command);
     checkCounts(command);

@@ -9,7 +9,7 @@
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import type { Watch, WatchSink } from '../../ports.js';
 import type { Change } from '../../cluster/watch/change.js';
-import { formatCursor, type Positions } from '../../cluster/watch/cursor.js';
+import { formatCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { InitialListing } from './initial-listing.js';
 import type { WatchScope } from './watch-command.js';
 
@@ -116,7 +116,7 @@ export class ChangeStream implements WatchSink {
     this.sink.failed(reason, cursor);
   }
 
-  private subscribe(since: Positions | null): Watch {
+  private subscribe(since: PartitionLogPositions | null): Watch {
     const { store, command, partitions } = this.scope;
     return store.watch({ watched: command.watched, partitions, since }, this);
   }

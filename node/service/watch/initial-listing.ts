@@ -14,7 +14,7 @@ import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Change } from '../../cluster/watch/change.js';
-import type { Positions } from '../../cluster/watch/cursor.js';
+import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { rangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
 
@@ -61,7 +61,7 @@ export class InitialListing {
   /** Creates a paused listing. Call `resume` to start it. */
   constructor(
     private readonly scope: WatchScope,
-    private readonly positions: Positions,
+    private readonly positions: PartitionLogPositions,
     private readonly sink: ListingSink,
   ) {
     this.ranges = withoutOverlaps(scope.command.watched).map(({ bytes, isPrefix }) => ({

@@ -8,7 +8,7 @@ import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { hasHashTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { Clock, KvBackend, Timers } from '../../ports.js';
-import { parseCursor, type Positions } from '../../cluster/watch/cursor.js';
+import { parseCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import type { WatchTarget } from '../../cluster/watch/watch-index.js';
 
 export interface WatchCommand {
@@ -23,14 +23,14 @@ export interface WatchCommand {
   waitMs: number | null;
 }
 
-/** An authorized and validated watch, from which a `ChangeStream` or a `ChangePoll` is created. */
+/** An authorized and validated watch, from which a `ChangeStream` or a `LongPollWatch` is created. */
 export interface WatchScope {
   command: WatchCommand;
   clusterId: string;
   partitionCount: number;
   /** The partitions of the watched keys, in ascending order. */
   partitions: readonly number[];
-  since: Positions | null;
+  since: PartitionLogPositions | null;
   store: Pick<KvBackend, 'watch' | 'list'>;
   clock: Clock;
   timers: Timers;
@@ -78,7 +78,7 @@ export function invalidWatchError(problem: string): KvorumError {
   return new KvorumError('malformed-query', `Invalid query: ${problem}.`);
 }
 
-function positionsOf(cursor: string, ring: RingRecord, partitions: readonly number[]): Positions {
+function positionsOf(cursor: string, ring: RingRecord, partitions: readonly number[]): PartitionLogPositions {
   const positions = parseCursor(cursor, ring.clusterId, ring.partitionCount);
   // A cursor of another cluster is treated like one whose history was compacted.
   if (positions === 'elsewhere') return new Map(partitions.map((partition) => [partition, unknownPosition]));

@@ -23,7 +23,7 @@ import { DataLossError } from '../storage-error.js';
 /** Size of a block. With SQLite's row header, it almost exactly fills a 4 KiB page. */
 export const blockBytes = 4_048;
 export const blockHeaderBytes = 20;
-export const itemBytes = 21;
+export const entryDescriptorBytes = 21;
 export const blockFormat = 1;
 const checksumOffset = 16;
 /** Space in a block for entries and their items. */
@@ -53,7 +53,7 @@ export interface BlockHeader {
   bytes: number;
 }
 
-export interface BlockItem {
+export interface LogEntryDescriptor {
   partition: number;
   epoch: number;
   seq: number;
@@ -78,12 +78,12 @@ function getUint56(bytes: Uint8Array, offset: number): number {
 }
 
 function itemOffset(index: number): number {
-  return blockBytes - (index + 1) * itemBytes;
+  return blockBytes - (index + 1) * entryDescriptorBytes;
 }
 
 function headerChecksum(block: Uint8Array, items: number): number {
   return continueChecksum(
-    block.subarray(blockBytes - items * itemBytes),
+    block.subarray(blockBytes - items * entryDescriptorBytes),
     checksum(block.subarray(0, checksumOffset)),
   );
 }
@@ -125,7 +125,7 @@ export class BlockBuilder {
   }
 
   fits({ bytes }: Entry): boolean {
-    return this.bytes + bytes.length + (this.items + 1) * itemBytes <= payloadBytes;
+    return this.bytes + bytes.length + (this.items + 1) * entryDescriptorBytes <= payloadBytes;
   }
 
   add(partition: number, entry: Entry): void {
@@ -170,7 +170,7 @@ interface PartitionEntry {
  * Returns whether an entry needs more than half a block. Such entries are written as a multi-block record.
  */
 export function isLargeEntry({ bytes }: Entry): boolean {
-  return bytes.length + itemBytes > payloadBytes / 2;
+  return bytes.length + entryDescriptorBytes > payloadBytes / 2;
 }
 
 /** Builds a multi-block record, packing its entries contiguously across as many blocks as needed. */
@@ -188,7 +188,7 @@ export class MultiBlockRecordBuilder {
     if (items === 1) return true;
     return (
       items <= maxRecordItems &&
-      this.bytes + bytes.length + items * itemBytes <= maxRecordBlocks * payloadBytes
+      this.bytes + bytes.length + items * entryDescriptorBytes <= maxRecordBlocks * payloadBytes
     );
   }
 
@@ -204,7 +204,7 @@ export class MultiBlockRecordBuilder {
     this.entries = [];
     this.bytes = 0;
     assert(entries.length > 0, 'a multi-block record must not be empty');
-    const first = payloadBytes - entries.length * itemBytes;
+    const first = payloadBytes - entries.length * entryDescriptorBytes;
     const pieces = 1 + Math.ceil((bytes - first) / payloadBytes);
     assert(pieces <= 0xffff, 'the block count of a record must fit into 16 bits');
     // Use a single buffer, so that it is posted to the writer thread in one piece.
@@ -270,17 +270,17 @@ function isValidBlock(block: Uint8Array): boolean {
   return (
     block.length === blockBytes &&
     block[0] === blockFormat &&
-    items * itemBytes <= payloadBytes &&
+    items * entryDescriptorBytes <= payloadBytes &&
     getUint32(block, checksumOffset) === headerChecksum(block, items)
   );
 }
 
-export function readBlockItems(block: Uint8Array, { items }: BlockHeader): BlockItem[] {
+export function readEntryDescriptors(block: Uint8Array, { items }: BlockHeader): LogEntryDescriptor[] {
   let offset = 0;
   return Array.from({ length: items }, (_, index) => {
     const from = itemOffset(index);
     const length = getUint32(block, from + 3);
-    const item: BlockItem = {
+    const item: LogEntryDescriptor = {
       partition: getUint16(block, from),
       epoch: getUint56(block, from + 7),
       seq: getUint56(block, from + 14),
@@ -299,10 +299,10 @@ export function readBlockItems(block: Uint8Array, { items }: BlockHeader): Block
  */
 export function readEntryBytes(
   header: BlockHeader,
-  { offset, length }: BlockItem,
+  { offset, length }: LogEntryDescriptor,
   block: (piece: number) => Uint8Array | null,
 ): Uint8Array | null {
-  const first = payloadBytes - header.items * itemBytes;
+  const first = payloadBytes - header.items * entryDescriptorBytes;
   const pieceOf = (byte: number) => (byte < first ? 0 : 1 + Math.floor((byte - first) / payloadBytes));
   const from = pieceOf(offset);
   const blocks: Uint8Array[] = [];
@@ -316,10 +316,15 @@ export function readEntryBytes(
 }
 
 /** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
-export function markItemsTruncated(block: Uint8Array, record: number, partition: number, seq: number): void {
+export function markEntriesTruncated(
+  block: Uint8Array,
+  record: number,
+  partition: number,
+  seq: number,
+): void {
   const header = readBlockHeader(block);
   assert(header.record === record && header.piece === 0, 'the block must be the first block of the record');
-  readBlockItems(block, header).forEach((item, index) => {
+  readEntryDescriptors(block, header).forEach((item, index) => {
     const from = itemOffset(index) + 2;
     if (item.partition === partition && item.seq > seq) block[from] = (block[from] ?? 0) | truncatedFlag;
   });

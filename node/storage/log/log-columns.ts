@@ -7,11 +7,11 @@ import type {
   EpochStart,
   PeerBoot,
 } from '../../../core/protocol/messages/log-command.js';
-import { fieldsChecksum } from '../../../platform/checksum.js';
+import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
 
 /** The single row that describes the local store. */
-export interface StoreRow {
+export interface LocalStoreMetadataRow {
   storeId: string;
   clusterId: string;
   bootCount: number;
@@ -47,10 +47,10 @@ function assertIntact(isIntact: boolean, name: string, subject: string): void {
 }
 
 function storeChecksum(fields: StoreFields | StoreColumns): number {
-  return fieldsChecksum(fields.slice(0, 6) as (string | number)[], fields[6]);
+  return checksumOfFields(fields.slice(0, 6) as (string | number)[], fields[6]);
 }
 
-export function encodeStoreRow(row: StoreRow): StoreColumns {
+export function encodeStoreRow(row: LocalStoreMetadataRow): StoreColumns {
   const { storeId, clusterId, bootCount, leaseMs, ringVersion, ring } = row;
   const clean = row.endedCleanly ? 1 : 0;
   const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
@@ -58,7 +58,7 @@ export function encodeStoreRow(row: StoreRow): StoreColumns {
 }
 
 /** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
-export function decodeStoreRow(columns: StoreColumns, name: string): StoreRow {
+export function decodeStoreRow(columns: StoreColumns, name: string): LocalStoreMetadataRow {
   const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, storedChecksum] = columns;
   assertIntact(storedChecksum === storeChecksum(columns), name, 'the store');
   return { storeId, clusterId, bootCount, leaseMs, endedCleanly: clean === 1, ringVersion, ring };
@@ -80,14 +80,14 @@ export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
     row.lostLog ? 1 : 0,
     acks,
   ];
-  return [...fields, fieldsChecksum(fields)];
+  return [...fields, checksumOfFields(fields)];
 }
 
 /** Verifies and decodes a replica row. `name` is the file name for errors. @throws DataLossError */
 export function decodeReplicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
   const [partition, promisedEpoch, syncedEpoch, starts, baseSeq, ...rest] = columns;
   const [commitSeq, snapshotNumber, firstRecord, lostLog, acks, storedChecksum] = rest;
-  assertIntact(storedChecksum === fieldsChecksum(columns.slice(0, -1)), name, `partition ${partition}`);
+  assertIntact(storedChecksum === checksumOfFields(columns.slice(0, -1)), name, `partition ${partition}`);
   return {
     partition,
     promisedEpoch,
@@ -103,7 +103,7 @@ export function decodeReplicaRow(columns: ReplicaColumns, name: string): Replica
 }
 
 export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): PeerColumns {
-  return [id, storeId, bootCount, runId, fieldsChecksum([id, storeId, bootCount, runId])];
+  return [id, storeId, bootCount, runId, checksumOfFields([id, storeId, bootCount, runId])];
 }
 
 /** Verifies and decodes a peer's boot row. `name` is the file name for errors. @throws DataLossError */
@@ -111,6 +111,6 @@ export function decodePeerBootRow(
   [id, storeId, bootCount, runId, storedChecksum]: PeerColumns,
   name: string,
 ): PeerBoot {
-  assertIntact(storedChecksum === fieldsChecksum([id, storeId, bootCount, runId]), name, `worker ${id}`);
+  assertIntact(storedChecksum === checksumOfFields([id, storeId, bootCount, runId]), name, `worker ${id}`);
   return { id, storeId, bootCount, runId };
 }

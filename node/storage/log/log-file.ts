@@ -22,7 +22,7 @@ import { executeLogCommand, type LogReplica } from './log-commands.js';
 import { currentEntriesView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
 import type { RecordLocation } from './log-slots.js';
-import { encodeStoreRow, type StoreRow } from './log-columns.js';
+import { encodeStoreRow, type LocalStoreMetadataRow } from './log-columns.js';
 import { emptyLogRows, type LogRows } from './log-rows.js';
 import { assertOwnedByWorker } from './log-identity.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
@@ -37,7 +37,7 @@ import {
   toStorageError,
   withStorageError,
 } from '../storage-error.js';
-import { setWalSizeLimit, syncAll } from '../wal.js';
+import { setWalSizeLimit, makeCommitsDurable } from '../wal.js';
 
 export interface LogFileOptions {
   clusterId: string;
@@ -105,7 +105,7 @@ export class LogFile {
     }
   }
 
-  private openStore({ newStoreId, clusterId, worker }: LogFileOptions): StoreRow {
+  private openStore({ newStoreId, clusterId, worker }: LogFileOptions): LocalStoreMetadataRow {
     const found = this.tables.store();
     if (found !== null) {
       if (found.clusterId !== clusterId) {
@@ -115,7 +115,7 @@ export class LogFile {
       if (worker !== undefined) assertOwnedByWorker(worker, this.tables.ownership.owner(), directory);
       return found;
     }
-    const row: StoreRow = {
+    const row: LocalStoreMetadataRow = {
       storeId: newStoreId,
       clusterId,
       bootCount: 0,
@@ -129,7 +129,7 @@ export class LogFile {
     return row;
   }
 
-  get store(): Readonly<StoreRow> {
+  get store(): Readonly<LocalStoreMetadataRow> {
     return this.state.store;
   }
 
@@ -341,7 +341,7 @@ export class LogFile {
    * Ensures that all committed transactions survive a power loss. @throws StorageError if the disk fails.
    */
   makeDurable(): void {
-    withStorageError('cannot sync the log file', () => syncAll(this.database));
+    withStorageError('cannot sync the log file', () => makeCommitsDurable(this.database));
   }
 
   close(): void {

@@ -5,10 +5,10 @@
 import type Database from 'better-sqlite3';
 import type { BootRecord } from '../../../core/protocol/messages/log-command.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import { fieldsChecksum } from '../../../platform/checksum.js';
+import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError, ForeignStoreError } from '../storage-error.js';
 
-export interface OwnerRow {
+export interface LocalStoreOwnerRow {
   /** ID of the worker that owns the local store, or '' if no worker has started on it yet. */
   worker: string;
   /** ID of the deployment whose controller last confirmed the store, or '' if none has. */
@@ -26,12 +26,12 @@ export type BootColumns = [bootCount: number, runId: string, startPosition: numb
 /** Number of most recent process starts that the log file keeps a record of. */
 export const maxRecordedBoots = 64;
 
-export function encodeOwnerRow({ worker, deploymentId, changes }: OwnerRow): OwnerColumns {
-  return [worker, deploymentId, changes, fieldsChecksum([worker, deploymentId, changes])];
+export function encodeOwnerRow({ worker, deploymentId, changes }: LocalStoreOwnerRow): OwnerColumns {
+  return [worker, deploymentId, changes, checksumOfFields([worker, deploymentId, changes])];
 }
 
 export function encodeBootRow({ bootCount, runId, startPosition }: BootRecord): BootColumns {
-  return [bootCount, runId, startPosition, fieldsChecksum([bootCount, runId, startPosition])];
+  return [bootCount, runId, startPosition, checksumOfFields([bootCount, runId, startPosition])];
 }
 
 export class LogIdentity {
@@ -56,12 +56,12 @@ export class LogIdentity {
   }
 
   /** Returns the owner row. @throws DataLossError if it is corrupt. */
-  owner(): OwnerRow {
+  owner(): LocalStoreOwnerRow {
     const sql = 'SELECT worker, home, changes, checksum FROM owner';
     const found = this.database.prepare<[], OwnerColumns>(sql).raw().get();
     if (found === undefined) return { worker: '', deploymentId: '', changes: 0 };
     const [worker, deploymentId, changes, checksum] = found;
-    if (checksum !== fieldsChecksum([worker, deploymentId, changes])) {
+    if (checksum !== checksumOfFields([worker, deploymentId, changes])) {
       throw new DataLossError(`${this.database.name}: the metadata row of the owner is corrupt`);
     }
     return { worker, deploymentId, changes };
@@ -73,7 +73,7 @@ export class LogIdentity {
     return rows
       .filter(
         ([bootCount, runId, startPosition, storedChecksum]) =>
-          storedChecksum === fieldsChecksum([bootCount, runId, startPosition]),
+          storedChecksum === checksumOfFields([bootCount, runId, startPosition]),
       )
       .map(([bootCount, runId, startPosition]) => ({ bootCount, runId, startPosition }));
   }
@@ -84,7 +84,7 @@ export class LogIdentity {
  *
  * @throws ForeignStoreError if another worker owns it.
  */
-export function assertOwnedByWorker(worker: string, owner: OwnerRow, directory: string): void {
+export function assertOwnedByWorker(worker: string, owner: LocalStoreOwnerRow, directory: string): void {
   if (!isRuleEnabled('store-matches-worker') || owner.worker === '' || owner.worker === worker) return;
   throw new ForeignStoreError(
     `${directory} belongs to ${owner.worker}, not to ${worker}; it was not modified. ` +

@@ -7,9 +7,9 @@ import { checksum } from '../../../platform/checksum.js';
 import {
   readEntryBytes,
   readBlockHeader,
-  readBlockItems,
+  readEntryDescriptors,
   type BlockHeader,
-  type BlockItem,
+  type LogEntryDescriptor,
 } from './log-block.js';
 import { missingSlot, type RecordLocation } from './log-slots.js';
 import { StorageError } from '../storage-error.js';
@@ -17,7 +17,7 @@ import { StorageError } from '../storage-error.js';
 interface LoadedRecord {
   location: RecordLocation;
   header: BlockHeader;
-  items: BlockItem[];
+  items: LogEntryDescriptor[];
   /** The blocks read so far, by piece index. */
   blocks: Map<number, Uint8Array>;
 }
@@ -60,7 +60,7 @@ export class LogRecordReader {
     const found = this.block(location, 0);
     if (found === null) return null;
     const { block, header } = found;
-    return { location, header, items: readBlockItems(block, header), blocks: new Map([[0, block]]) };
+    return { location, header, items: readEntryDescriptors(block, header), blocks: new Map([[0, block]]) };
   }
 
   private block(
@@ -77,7 +77,10 @@ export class LogRecordReader {
   /**
    * Returns a copy of an entry's bytes, since a view would retain entire blocks, or null if a piece is gone.
    */
-  private copyEntryBytes({ location, header, blocks }: LoadedRecord, item: BlockItem): Uint8Array | null {
+  private copyEntryBytes(
+    { location, header, blocks }: LoadedRecord,
+    item: LogEntryDescriptor,
+  ): Uint8Array | null {
     const bytes = readEntryBytes(header, item, (piece) => {
       const block = blocks.get(piece) ?? this.block(location, piece)?.block ?? null;
       if (block !== null) blocks.set(piece, block);

@@ -11,7 +11,7 @@ import type { OwnerColumns, BootColumns } from './log-identity.js';
  * A fixed-size block of log entries, and the row number (`slot`) of the `log` table to insert it at or
  * overwrite.
  */
-export interface SlotRow {
+export interface LogBlockWrite {
   slot: number;
   isNew: boolean;
   block: Uint8Array;
@@ -21,7 +21,7 @@ export interface LogRows {
   /** The highest data format required by the entries or the ring in this transaction. */
   dataFormat: number;
   /** Blocks in write order. A slot may occur more than once. */
-  slots: SlotRow[];
+  slots: LogBlockWrite[];
   /** Partitions whose replica rows are deleted, before `replicas` is written. */
   deletedPartitions: number[];
   replicas: ReplicaColumns[];

@@ -3,7 +3,7 @@
  * its rowid, because entries are indexed in memory. The `entries` view decodes blocks and entries in SQL, so
  * that any SQLite tool can show keys and values. Kvorum itself never reads the view.
  */
-import { blockBytes, blockFormat, blockHeaderBytes, itemBytes } from './log-block.js';
+import { blockBytes, blockFormat, blockHeaderBytes, entryDescriptorBytes } from './log-block.js';
 import type { Migration, SqlView } from '../schema-migration.js';
 
 /**
@@ -45,7 +45,7 @@ FROM parts ORDER BY partition, seq`;
  * backwards from the end of the block.
  */
 function itemField(offset: number): string {
-  return `(${blockBytes + 1 + offset} - (item + 1) * ${itemBytes})`;
+  return `(${blockBytes + 1 + offset} - (item + 1) * ${entryDescriptorBytes})`;
 }
 
 const entryLengthSql = numberAt('block', itemField(3), 4);

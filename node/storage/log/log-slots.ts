@@ -11,8 +11,8 @@
  */
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import { BlockBuilder, markItemsTruncated, isLargeEntry, MultiBlockRecordBuilder } from './log-block.js';
-import type { SlotRow } from './log-rows.js';
+import { BlockBuilder, markEntriesTruncated, isLargeEntry, MultiBlockRecordBuilder } from './log-block.js';
+import type { LogBlockWrite } from './log-rows.js';
 
 /** Exclusive upper bound of the number of entries in a record. */
 const itemsBound = 256;
@@ -34,13 +34,13 @@ export interface RecordLocation {
 }
 
 /** Reads and writes the fixed-size blocks of the log file by row number (`slot`). */
-export interface SlotStore {
+export interface LogBlockStore {
   /** Returns a slot's block, including changes made by the current transaction. */
   block(slot: number): Uint8Array | undefined;
   /**
    * Writes a block with the current transaction. The block must not change until the transaction has ended.
    */
-  save(row: SlotRow): void;
+  save(row: LogBlockWrite): void;
 }
 
 interface LatestRecord {
@@ -57,7 +57,7 @@ interface OpenBlock {
   isPreexisting: boolean;
 }
 
-export class LogSlots {
+export class LogBlockAllocator {
   private readonly records = new Map<number, LogRecord>();
   private readonly free: number[] = [];
   private slotCount = 0;
@@ -81,7 +81,7 @@ export class LogSlots {
   private latest: LatestRecord = { record: 0, items: 0 };
   private latestWritten = this.latest;
 
-  constructor(private readonly store: SlotStore) {}
+  constructor(private readonly store: LogBlockStore) {}
 
   /** Registers a record found in the file, with its number of live entries. Call it only while opening. */
   registerRecord(record: number, slots: number[], live: number): void {
@@ -227,7 +227,7 @@ export class LogSlots {
       const [slot = 0] = this.locate(record).slots;
       const block = this.store.block(slot);
       assert(block !== undefined, 'a retained record must exist in the file');
-      markItemsTruncated(block, record, partition, seq);
+      markEntriesTruncated(block, record, partition, seq);
       this.writtenBlocks += 1;
       this.store.save({ slot, isNew: false, block });
     }

@@ -13,14 +13,19 @@ import {
   encodeReplicaRow,
   encodeStoreRow,
   type ReplicaRow,
-  type StoreRow,
+  type LocalStoreMetadataRow,
 } from './log-columns.js';
-import { encodeOwnerRow, encodeBootRow, type OwnerRow } from './log-identity.js';
+import { encodeOwnerRow, encodeBootRow, type LocalStoreOwnerRow } from './log-identity.js';
 import { emptyLogRows, type LogRows } from './log-rows.js';
 import type { LogTables } from './log-tables.js';
 import { EntryIndex } from './entry-index.js';
-import { readEntryBytes, readBlockHeader, readBlockItems, type BlockItem } from './log-block.js';
-import { LogSlots, missingSlot, type RecordLocation } from './log-slots.js';
+import {
+  readEntryBytes,
+  readBlockHeader,
+  readEntryDescriptors,
+  type LogEntryDescriptor,
+} from './log-block.js';
+import { LogBlockAllocator, missingSlot, type RecordLocation } from './log-slots.js';
 import { DataLossError } from '../storage-error.js';
 
 /**
@@ -42,11 +47,11 @@ export class LogState implements LogTransaction {
   /** Size of each partition's entries when the file was opened. */
   readonly loadedBytes = new Map<number, number>();
   private readonly replicas = new Map<number, LogReplica>();
-  private readonly slots: LogSlots;
+  private readonly slots: LogBlockAllocator;
   /** Rows to be written by the current transaction. */
   private rows: LogRows = emptyLogRows();
   private storeChanged = false;
-  private ownerBefore: OwnerRow | null = null;
+  private ownerBefore: LocalStoreOwnerRow | null = null;
   private durablePosition = 0;
   /** Original state of the replicas that the current transaction has changed. */
   private readonly saved = new Map<LogReplica, LogReplica>();
@@ -60,20 +65,20 @@ export class LogState implements LogTransaction {
 
   constructor(
     private readonly tables: LogTables,
-    private storeRow: StoreRow,
-    private ownerRow: OwnerRow,
+    private storeRow: LocalStoreMetadataRow,
+    private ownerRow: LocalStoreOwnerRow,
   ) {
-    this.slots = new LogSlots({
+    this.slots = new LogBlockAllocator({
       block: (slot) => this.rows.slots.findLast((row) => row.slot === slot)?.block ?? tables.block(slot),
       save: (row) => this.rows.slots.push(row),
     });
   }
 
-  get store(): StoreRow {
+  get store(): LocalStoreMetadataRow {
     return this.storeRow;
   }
 
-  get ownership(): OwnerRow {
+  get ownership(): LocalStoreOwnerRow {
     return this.ownerRow;
   }
 
@@ -144,7 +149,7 @@ export class LogState implements LogTransaction {
         throw new DataLossError(`two blocks of the log are piece ${piece} of record ${record}`);
       const isNeeded =
         pieces > 1 ||
-        readBlockItems(block, header).some((item) => this.findLiveReplica(record, item) !== null);
+        readEntryDescriptors(block, header).some((item) => this.findLiveReplica(record, item) !== null);
       if (!isNeeded) {
         this.slots.registerRecord(record, [slot], 0);
       } else if (piece === 0) {
@@ -161,7 +166,7 @@ export class LogState implements LogTransaction {
   /** Returns the replica whose log contains the entry, or null if the entry is dead. */
   private findLiveReplica(
     record: number,
-    { partition, isTruncated: isCut, seq }: BlockItem,
+    { partition, isTruncated: isCut, seq }: LogEntryDescriptor,
   ): LogReplica | null {
     const replica = this.replicas.get(partition);
     if (replica === undefined || isCut) return null;
@@ -183,7 +188,7 @@ export class LogState implements LogTransaction {
     if (header.record !== record || header.piece !== 0)
       throw new DataLossError(`record ${record} of the log is stored in the wrong slot`);
     let live = 0;
-    for (const item of readBlockItems(first, header)) {
+    for (const item of readEntryDescriptors(first, header)) {
       const replica = this.findLiveReplica(record, item);
       if (replica === null) continue;
       const { partition, epoch, seq, length } = item;
@@ -317,7 +322,7 @@ export class LogState implements LogTransaction {
     if (deploymentId !== this.ownerRow.deploymentId) this.changeOwner({ deploymentId });
   }
 
-  changeOwner(fields: Partial<OwnerRow>): void {
+  changeOwner(fields: Partial<LocalStoreOwnerRow>): void {
     this.ownerBefore ??= this.ownerRow;
     this.ownerRow = { ...this.ownerRow, ...fields };
     this.changed = true;
@@ -328,7 +333,7 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  changeStore(fields: Partial<StoreRow>): void {
+  changeStore(fields: Partial<LocalStoreMetadataRow>): void {
     const old = this.storeRow;
     this.undo.push(() => (this.storeRow = old));
     this.storeRow = { ...old, ...fields };

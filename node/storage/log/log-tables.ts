@@ -11,7 +11,7 @@ import {
   type ReplicaColumns,
   type ReplicaRow,
   type StoreColumns,
-  type StoreRow,
+  type LocalStoreMetadataRow,
 } from './log-columns.js';
 import { LogIdentity } from './log-identity.js';
 import { isEmpty, type LogRows } from './log-rows.js';
@@ -140,7 +140,7 @@ export class LogTables {
     return rows.all().map((columns) => decodeReplicaRow(columns, this.database.name));
   }
 
-  store(): StoreRow | null {
+  store(): LocalStoreMetadataRow | null {
     const sql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version, ring, checksum
       FROM store`;
     const columns = this.database.prepare<[], StoreColumns>(sql).raw().get();

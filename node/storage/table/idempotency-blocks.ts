@@ -53,7 +53,7 @@ function blockChecksum(partition: number, lastSeq: number, records: string): num
  *
  * @throws StorageError if it is corrupt, because its records must not be treated as evicted.
  */
-export function parseBlock(
+export function parseIdempotencyBlock(
   partition: number,
   lastSeq: number,
   records: string,

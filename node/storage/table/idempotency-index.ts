@@ -6,7 +6,7 @@
 import type Database from 'better-sqlite3';
 import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import type { IdempotencyRecord } from '../../ports.js';
-import { hashRecordId, parseBlock, type IdempotencyRow } from './idempotency-blocks.js';
+import { hashRecordId, parseIdempotencyBlock, type IdempotencyRow } from './idempotency-blocks.js';
 
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
@@ -135,7 +135,7 @@ export class IdempotencyReader {
     const { slot, lastSeqs } = this.index.find(partition, hashRecordId(scope));
     for (const lastSeq of lastSeqs.toReversed()) {
       const block = this.read.get(slot, lastSeq);
-      const records = block === undefined ? [] : parseBlock(partition, lastSeq, ...block);
+      const records = block === undefined ? [] : parseIdempotencyBlock(partition, lastSeq, ...block);
       const found = records.findLast((record) => recordIdScope(record.idempotencyKey) === scope);
       if (found !== undefined) return found;
     }

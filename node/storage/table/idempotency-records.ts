@@ -7,7 +7,7 @@ import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/wire/entry.js';
 import { idempotencyRetentionMs, type IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { IdempotencyBlocks, type IdempotencyRow } from './idempotency-blocks.js';
-import type { TableReplica, TableStage } from './table-slots.js';
+import type { TableReplica, StagedSnapshot } from './table-slots.js';
 
 /**
  * Builds the idempotency record of an entry. `result` is set for a transaction, which is recorded as a put.
@@ -39,7 +39,7 @@ export class IdempotencyRecords {
   /**
    * Adds the records of consecutive entries that are being applied, or of a snapshot that is being staged.
    */
-  add(owner: TableReplica | TableStage, records: readonly IdempotencyRow[]): void {
+  add(owner: TableReplica | StagedSnapshot, records: readonly IdempotencyRow[]): void {
     if (records.length === 0) return;
     const { partition, slot } = owner;
     this.blocks.add(partition, slot, records);

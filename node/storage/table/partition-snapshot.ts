@@ -9,7 +9,7 @@
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { toStorageError } from '../storage-error.js';
-import { parseBlock } from './idempotency-blocks.js';
+import { parseIdempotencyBlock } from './idempotency-blocks.js';
 import { snapshotRecordCodec, type SnapshotRecord, logTimeRecord, toSnapshotRecord } from './table-row.js';
 
 type RowColumns = [Uint8Array, number, number, string, Uint8Array, number];
@@ -101,7 +101,7 @@ export class PartitionSnapshotReader {
   private readBlocks(writer: Writer, maxBytes: number): boolean {
     const blocks = this.blockStatement.iterate(this.slot, this.lastRecordSeq);
     for (const [lastSeq, text, storedChecksum] of blocks) {
-      for (const record of parseBlock(this.partition, lastSeq, text, storedChecksum))
+      for (const record of parseIdempotencyBlock(this.partition, lastSeq, text, storedChecksum))
         snapshotRecordCodec.write(writer, toSnapshotRecord(this.partition, record));
       this.lastRecordSeq = lastSeq;
       if (writer.at >= maxBytes) return false;

@@ -22,7 +22,7 @@ import type { IdempotencyLimits } from '../../../core/replication/state/log-time
 import { oldestFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
-import { truncateWal, syncAll, setWalSizeLimit, tryCheckpoint } from '../wal.js';
+import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
 import { applicationIds, migrate, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
@@ -37,11 +37,11 @@ import type { IdempotencyRow } from './idempotency-blocks.js';
 import { migrateIdempotencyRows } from './idempotency-migration.js';
 import { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableReader } from './table-reader.js';
-import { parseChunk, toIdempotencyRecord, type SnapshotRecord } from './table-row.js';
+import { parseSnapshotChunk, toIdempotencyRecord, type SnapshotRecord } from './table-row.js';
 import { freePageBytes, enableIncrementalVacuum } from './table-vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
-import { TableSlots, type TableReplica, type TableStage } from './table-slots.js';
+import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */
@@ -145,7 +145,7 @@ export class TableFile {
     return this.slots.replica(partition);
   }
 
-  stageOf(partition: number): Readonly<TableStage> | undefined {
+  stageOf(partition: number): Readonly<StagedSnapshot> | undefined {
     return this.slots.stage(partition);
   }
 
@@ -241,7 +241,7 @@ export class TableFile {
    * @throws StorageError
    */
   stage(partition: number, chunk: StagedChunk): 'staged' | 'full' | 'malformed' {
-    const records = parseChunk(partition, chunk.atSeq, chunk.rows);
+    const records = parseSnapshotChunk(partition, chunk.atSeq, chunk.rows);
     return records === null ? 'malformed' : this.stageRecords(partition, chunk, records);
   }
 
@@ -277,7 +277,7 @@ export class TableFile {
     this.transact('cannot abort a snapshot transfer', () => this.slots.dropStage(partition), 'buffered');
   }
 
-  private putRecords(stage: TableStage, records: readonly SnapshotRecord[]): void {
+  private putRecords(stage: StagedSnapshot, records: readonly SnapshotRecord[]): void {
     const idempotencyRows: IdempotencyRow[] = [];
     for (const record of records) {
       if (record.type === 'row') {
@@ -403,7 +403,7 @@ export class TableFile {
 
   /** Ensures that all applied entries survive a power loss. @throws StorageError if the disk fails. */
   makeDurable(): void {
-    withStorageError('cannot sync the table file', () => syncAll(this.database));
+    withStorageError('cannot sync the table file', () => makeCommitsDurable(this.database));
     this.synced = this.positions();
   }
 

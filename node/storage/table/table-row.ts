@@ -14,7 +14,7 @@ import {
   type Codec,
   type Decoded,
 } from '../../../core/protocol/wire/wire.js';
-import { resultBytesMax } from '../../../core/protocol/wire/entry-changes.js';
+import { maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
 import {
   idempotencyRecordChecksum,
   rowChecksum,
@@ -55,7 +55,7 @@ const record = taggedUnion({
     checksum: u32,
   }),
   reply: struct(idempotencyFields),
-  transactionReply: struct({ ...idempotencyFields, result: bytes(resultBytesMax) }),
+  transactionReply: struct({ ...idempotencyFields, result: bytes(maxStoredResultBytes) }),
 });
 
 /** One record of a snapshot transfer. A chunk is a concatenation of records. */
@@ -91,7 +91,11 @@ export function logTimeRecord(partition: number, seq: number, logTime: number): 
 }
 
 /** Parses a snapshot chunk. Returns null if any record is malformed, corrupt or newer than `atSeq`. */
-export function parseChunk(partition: number, atSeq: number, rows: Uint8Array): SnapshotRecord[] | null {
+export function parseSnapshotChunk(
+  partition: number,
+  atSeq: number,
+  rows: Uint8Array,
+): SnapshotRecord[] | null {
   try {
     const reader = new Reader(rows);
     const records: SnapshotRecord[] = [];

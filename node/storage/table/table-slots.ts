@@ -3,7 +3,7 @@
  * current data, a snapshot being received, or obsolete rows that await deletion.
  */
 import type Database from 'better-sqlite3';
-import { fieldsChecksum } from '../../../platform/checksum.js';
+import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
 
 export interface TableReplica {
@@ -16,7 +16,7 @@ export interface TableReplica {
   snapshotNumber: number;
 }
 
-export interface TableStage {
+export interface StagedSnapshot {
   partition: number;
   number: number;
   slot: number;
@@ -34,7 +34,7 @@ const emptySlot = { appliedLogTime: 0, idempotencyCount: 0 };
 
 export class TableSlots {
   private readonly replicas = new Map<number, TableReplica>();
-  private readonly stages = new Map<number, TableStage>();
+  private readonly stages = new Map<number, StagedSnapshot>();
   private discarded: number[] = [];
   private nextSlot = 1;
   private readonly putReplica;
@@ -66,7 +66,7 @@ export class TableSlots {
       const checksum = columns.pop();
       const [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] =
         columns as unknown as ReplicaColumns;
-      this.assertIntact(fieldsChecksum(columns) === checksum, `partition ${partition}`);
+      this.assertIntact(checksumOfFields(columns) === checksum, `partition ${partition}`);
       const replica = { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber };
       this.replicas.set(partition, replica);
     }
@@ -74,7 +74,7 @@ export class TableSlots {
       const checksum = columns.pop();
       const [partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, idempotencyCount] =
         columns as unknown as StageColumns;
-      this.assertIntact(fieldsChecksum(columns) === checksum, `a stage of partition ${partition}`);
+      this.assertIntact(checksumOfFields(columns) === checksum, `a stage of partition ${partition}`);
       const progress = { nextChunk, complete: complete === 1, appliedLogTime, idempotencyCount };
       this.stages.set(partition, { partition, number, slot, atSeq, ...progress });
     }
@@ -102,7 +102,7 @@ export class TableSlots {
     return [...this.replicas.values()].sort((a, b) => a.partition - b.partition);
   }
 
-  stage(partition: number): TableStage | undefined {
+  stage(partition: number): StagedSnapshot | undefined {
     return this.stages.get(partition);
   }
 
@@ -124,10 +124,10 @@ export class TableSlots {
     const { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber } = replica;
     const columns = [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] as const;
     this.replicas.set(partition, replica);
-    this.putReplica.run(...columns, fieldsChecksum(columns));
+    this.putReplica.run(...columns, checksumOfFields(columns));
   }
 
-  beginStage(partition: number, number: number, atSeq: number): TableStage {
+  beginStage(partition: number, number: number, atSeq: number): StagedSnapshot {
     this.dropStage(partition);
     const slot = this.allocateSlot();
     const stage = { partition, number, slot, atSeq, nextChunk: 0, complete: false, ...emptySlot };
@@ -135,12 +135,12 @@ export class TableSlots {
     return stage;
   }
 
-  saveStage(stage: TableStage): void {
+  saveStage(stage: StagedSnapshot): void {
     const { partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, idempotencyCount } = stage;
     this.stages.set(partition, stage);
     const progress = [nextChunk, complete ? 1 : 0, appliedLogTime, idempotencyCount] as const;
     const columns: StageColumns = [partition, number, slot, atSeq, ...progress];
-    this.putStage.run(...columns, fieldsChecksum(columns));
+    this.putStage.run(...columns, checksumOfFields(columns));
   }
 
   dropStage(partition: number): void {
@@ -163,7 +163,7 @@ export class TableSlots {
    * Makes a fully received snapshot the partition's current data, and schedules the previous rows for
    * deletion.
    */
-  installSnapshot(stage: TableStage): void {
+  installSnapshot(stage: StagedSnapshot): void {
     const {
       partition,
       slot,

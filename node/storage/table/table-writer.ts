@@ -7,7 +7,7 @@ import { performance } from 'node:perf_hooks';
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
-import { unpackGroups } from '../entry-batch.js';
+import { unpackEntryGroups } from '../entry-batch.js';
 import { StorageStats } from '../storage-stats.js';
 import { FileLockedError } from '../storage-error.js';
 import { failureMessage } from '../storage-thread.js';
@@ -114,7 +114,7 @@ class TableWriter {
     switch (request.type) {
       case 'apply': {
         const startedAt = performance.now();
-        const outcome = this.table.apply(unpackGroups(request.packed), request.dataFormat);
+        const outcome = this.table.apply(unpackEntryGroups(request.packed), request.dataFormat);
         this.stats.applySeconds.record((performance.now() - startedAt) / 1_000);
         this.reply({ type: 'applied', id: request.id, outcome });
         this.keepWalSmall();

@@ -7,7 +7,7 @@ import path from 'node:path';
 import {
   slotMs,
   type LatencyHistory,
-  type SlotCounts,
+  type LatencySlotCounts,
 } from '../../../core/status-snapshot/latency-history.js';
 
 export interface DiskUsage {
@@ -17,7 +17,7 @@ export interface DiskUsage {
   freeBytes: number;
 }
 
-export interface Activity {
+export interface WorkerActivityReport {
   worker: string;
   /** Identifies this start of the worker. The counts restart with each boot. */
   bootId: string;
@@ -26,7 +26,7 @@ export interface Activity {
    * Write statistics per time interval. They cover the writes that this worker received from clients,
    * whichever primary executed them.
    */
-  slots: SlotCounts[];
+  slots: LatencySlotCounts[];
   /** Null if the disk usage could not be read. */
   disk: DiskUsage | null;
 }
@@ -42,7 +42,7 @@ export interface ActivitySource {
 /**
  * Returns the worker's disk usage and its write statistics for each time interval from number `since` onward.
  */
-export async function readActivity(source: ActivitySource, since: number): Promise<Activity> {
+export async function readActivity(source: ActivitySource, since: number): Promise<WorkerActivityReport> {
   const { worker, bootId, directory, latency, wall } = source;
   const slots = latency.from(since, wall());
   return { worker, bootId, slotMs, slots, disk: await readDiskUsage(directory) };

@@ -12,7 +12,7 @@ import {
 import type { QuarantineTotals } from '../../../core/protocol/model/quarantine.js';
 import { safeReplicationFactor } from '../../../core/ring/replication-factor.js';
 import { partitionOf } from '../../../core/ring/hash.js';
-import type { Activity } from './activity.js';
+import type { WorkerActivityReport } from './activity.js';
 import type { ConfigurationRejection } from './rejected-configuration.js';
 import { decodeKey } from '../../service/json-fields.js';
 
@@ -28,7 +28,7 @@ export interface StatusProviders {
    * Returns the worker's disk usage and its write statistics for each time interval from number `since`
    * onward.
    */
-  activity(since: number): Promise<Activity>;
+  activity(since: number): Promise<WorkerActivityReport>;
 }
 
 export type WorkerState = 'ready' | 'unreachable' | 'draining';

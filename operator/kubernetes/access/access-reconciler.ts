@@ -24,7 +24,7 @@ import {
   type LogFunction,
 } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
-import type { ClusterSource, EffectiveCluster } from '../cluster-source.js';
+import type { ClusterSource, ClusterWithEffectiveSpec } from '../cluster-source.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { parseKvorumCluster } from '../objects/cluster-spec.js';
@@ -34,7 +34,7 @@ import {
   buildAccessStatus,
   parseAccessStatus,
   countEnforcingWorkers,
-  ObjectVersions,
+  PolicyVersionTracker,
   type ClusterAccessStatus,
 } from './access-status.js';
 import {
@@ -77,7 +77,7 @@ export class AccessReconciler {
   private isChanged = false;
   private cancelTimer: (() => void) | null = null;
   private readonly keys: IssuerKeyFetcher;
-  private readonly versions = new ObjectVersions();
+  private readonly versions = new PolicyVersionTracker();
   /**
    * The latest access policy version that this operator wrote to the KvorumCluster status. The watch cache
    * may still show an older one.
@@ -184,7 +184,7 @@ export class AccessReconciler {
    * the cached object is stale or the API server does not respond.
    */
   private async assignVersion(
-    cluster: EffectiveCluster,
+    cluster: ClusterWithEffectiveSpec,
     mode: AuthMode,
     body: Uint8Array,
     issuers: readonly TokenIssuer[],
@@ -207,7 +207,7 @@ export class AccessReconciler {
     return { version, hash, body };
   }
 
-  private latestVersion(cluster: EffectiveCluster): Version {
+  private latestVersion(cluster: ClusterWithEffectiveSpec): Version {
     const uid = uidOf(cluster.object);
     const { version = 0, hash = '' } = statusOf(cluster);
     return this.written.uid === uid && this.written.version >= version
@@ -219,7 +219,7 @@ export class AccessReconciler {
    * Reports in the status that the KvorumAccess objects cannot be listed. Meanwhile, workers keep their
    * current policy, and new workers reject all clients.
    */
-  private async reportListFailure(cluster: EffectiveCluster): Promise<boolean> {
+  private async reportListFailure(cluster: ClusterWithEffectiveSpec): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
     const message = `KvorumAccess objects cannot be listed: ${problem}`;
     if (problem === '' || statusOf(cluster).message === message) return true;
@@ -227,7 +227,7 @@ export class AccessReconciler {
   }
 
   private async updateClusterStatus(
-    cluster: EffectiveCluster,
+    cluster: ClusterWithEffectiveSpec,
     mode: AuthMode,
     { version, hash }: SerializedPolicy,
     message: string,
@@ -264,7 +264,10 @@ export class AccessReconciler {
   }
 
   /** Patches `status.access`. Succeeds without writing while status writes are suspended. */
-  private async writeAccess({ object, isSuspended }: EffectiveCluster, access: object): Promise<boolean> {
+  private async writeAccess(
+    { object, isSuspended }: ClusterWithEffectiveSpec,
+    access: object,
+  ): Promise<boolean> {
     if (isSuspended) return true;
     const response = await this.options.source.writeStatus(object, { access });
     return this.isWritten(response, 'kvorumclusters', nameOf(object));
@@ -282,6 +285,6 @@ export class AccessReconciler {
   }
 }
 
-function statusOf({ object }: EffectiveCluster): Partial<ClusterAccessStatus> {
+function statusOf({ object }: ClusterWithEffectiveSpec): Partial<ClusterAccessStatus> {
   return parseAccessStatus((object as { status?: unknown }).status) ?? {};
 }

@@ -5,7 +5,7 @@ import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { nameOf, uidOf, type ApiObject, type Condition } from '../api/api-objects.js';
 import type { ReportedPolicyVersion } from '../controller-host.js';
-import { asObject, isFields, asArray } from '../objects/untrusted-fields.js';
+import { asObject, isJsonObject, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
 import { clusterAccessStatus } from '../schemas/cluster.js';
 import { parseFields } from '../schemas/parse-fields.js';
@@ -36,7 +36,7 @@ export interface ClusterAccessStatus {
 /** Returns the well-formed fields of `status.access`, or null if there is none. */
 export function parseAccessStatus(status: unknown): Partial<ClusterAccessStatus> | null {
   const { access } = asObject(status);
-  if (!isFields(access)) return null;
+  if (!isJsonObject(access)) return null;
   const { version, issuers, ...others } = parseFields(clusterAccessStatus, access).fields;
   return {
     ...(others as Partial<ClusterAccessStatus>),
@@ -61,7 +61,7 @@ export function countEnforcingWorkers(
 }
 
 /** Tracks the first policy version that contains the current generation of each KvorumAccess. */
-export class ObjectVersions {
+export class PolicyVersionTracker {
   private readonly known = new Map<string, { generation: number; version: number }>();
 
   /**

@@ -3,7 +3,7 @@
  * the keys of each OpenID Connect issuer that a KvorumAccess references. Keys are refreshed periodically in
  * the background, so that a slow issuer never delays a revocation.
  */
-import { isFields } from '../../../platform/access/field-validation.js';
+import { isJsonObject } from '../../../platform/access/field-validation.js';
 import { parsePublicKeys } from '../../../platform/access/public-keys.js';
 import type { PublicKey, TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { defaultAudience } from '../../../platform/access/access-schema.js';
@@ -157,6 +157,6 @@ function findPublishedKeys(name: string, before: readonly TokenIssuer[]): CacheE
 }
 
 function parseKeySet(keySet: unknown): PublicKey[] {
-  if (isFields(keySet) && Array.isArray(keySet.keys)) return parsePublicKeys(keySet.keys);
+  if (isJsonObject(keySet) && Array.isArray(keySet.keys)) return parsePublicKeys(keySet.keys);
   throw new IssuerError('the response is not a JSON Web Key Set');
 }

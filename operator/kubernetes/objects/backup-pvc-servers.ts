@@ -6,7 +6,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import { nameOf, type Json, type StatefulSet } from '../api/api-objects.js';
 import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
-import { commonLabels, volumePort as port } from './object-names.js';
+import { commonLabels, backupPvcServerPort as port } from './object-names.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
 import { containerSecurityContext, podSecurityContext } from './desired-pod.js';
 

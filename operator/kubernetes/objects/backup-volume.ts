@@ -7,7 +7,7 @@ import { withEncryptionRecipients, type TargetSpec } from '../../../core/backup/
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import type { Json } from '../api/api-objects.js';
 import type { BackupLocation } from '../schemas/cluster-backup.js';
-import { volumePort } from './object-names.js';
+import { backupPvcServerPort } from './object-names.js';
 
 const volume = 'backup-credentials';
 const directory = '/etc/kvorum/backup';
@@ -33,7 +33,7 @@ export function toTargetSpec(
   recipients: readonly string[] = [],
 ): TargetSpec | null {
   if (claim !== undefined) {
-    const served = { name: claim.claimName, folder: claim.subPath ?? '', host, port: volumePort };
+    const served = { name: claim.claimName, folder: claim.subPath ?? '', host, port: backupPvcServerPort };
     return withEncryptionRecipients({ claim: served }, recipients);
   }
   if (s3 === undefined) return null;

@@ -10,7 +10,7 @@ export interface ObjectNames {
   /** The Service for clients. */
   service: string;
   ring: string;
-  /** The ConfigMap with the last complete spec; see `spec-record.ts`. */
+  /** The ConfigMap with the last complete spec; see `saved-spec.ts`. */
   specRecord: string;
   lease: string;
   /** The Secret with the cluster key. */
@@ -52,7 +52,7 @@ export const clientPort = 8_080;
 /** Port for probes and metrics. */
 export const opsPort = 8_082;
 /** Port of the server that exposes a backup PVC to the workers. */
-export const volumePort = 7_410;
+export const backupPvcServerPort = 7_410;
 
 export function objectNames(cluster: string): ObjectNames {
   return {

@@ -9,7 +9,7 @@ import type { ClusterSpecFields } from '../schemas/cluster.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
 import { objectNames } from './object-names.js';
-import { isFields } from './untrusted-fields.js';
+import { isJsonObject } from './untrusted-fields.js';
 
 export interface RestoreSource {
   /** A `RestoreSpec` as JSON. */
@@ -50,7 +50,7 @@ export function toRestoreSource(
  */
 export function validateForCreation(object: ApiObject): string[] {
   const { restore } = withCurrentNames('kvorumclusters', object).spec;
-  return isFields(restore) && !isFields(restore.source)
+  return isJsonObject(restore) && !isJsonObject(restore.source)
     ? ['restore.source must be set; to start an empty cluster, remove restore']
     : [];
 }

@@ -5,13 +5,13 @@
 
 export type Fields = Record<string, unknown>;
 
-export function isFields(value: unknown): value is Fields {
+export function isJsonObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Returns `value` if it is a JSON object, and an empty object otherwise. */
 export function asObject(value: unknown): Fields {
-  return isFields(value) ? value : {};
+  return isJsonObject(value) ? value : {};
 }
 
 /** Returns `value` if it is an array, and an empty array otherwise. */

@@ -23,7 +23,7 @@ import { planBackupPvcServers } from './plan-backup-pvcs.js';
 import { planRollout, type RolloutPlan } from './plan-rollout.js';
 import { planScale, type ScalePlan } from './plan-scale.js';
 import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
-import { planNotReadyPods, type NotReadyMark } from './plan-pod-readiness.js';
+import { planNotReadyPods, type PodNotReadyUpdate } from './plan-pod-readiness.js';
 import { planVolumeExpansion, unlabeledPvcs, type VolumeExpansion } from './plan-volume-expansion.js';
 import { expectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
 import { mountsRestoreSecrets, type RestoreSource } from '../objects/restore-source.js';
@@ -36,7 +36,7 @@ export interface ClusterPlan {
   /** Names of the PVCs that lack the Velero exclusion label. */
   claimsToLabel: string[];
   lostVolumes: LostVolume[];
-  notReadyMarks: NotReadyMark[];
+  notReadyMarks: PodNotReadyUpdate[];
   expected: ExpectedWorker[];
   supportingObjects: DesiredObject[];
   /** The StatefulSet to apply; null to leave it unchanged. */

@@ -8,7 +8,7 @@ import { nameOf, type Condition } from '../api/api-objects.js';
 import { markedNotReadyReason, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
 import { formatTime } from '../../timestamps.js';
 
-export interface NotReadyMark {
+export interface PodNotReadyUpdate {
   pod: string;
   resourceVersion: string;
   /** The pod's complete list of conditions, with `Ready` updated. */
@@ -18,7 +18,7 @@ export interface NotReadyMark {
 export function planNotReadyPods(
   { controller, wallMs }: ObservedState,
   view: ObservedCluster,
-): NotReadyMark[] {
+): PodNotReadyUpdate[] {
   if (controller?.settled !== true || controller.ring === null) return [];
   const reached = view.workers.filter(({ worker }) => worker !== null && isReached(worker.state));
   // If fewer than half of the workers are reachable, the operator itself is probably the one that is

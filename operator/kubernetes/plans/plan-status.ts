@@ -93,7 +93,7 @@ export function sameStatus(status: object, before: unknown): boolean {
  * Returns only the fields of a KvorumCluster status that {@link planStatus} produces. Other fields, such as
  * `access`, are written separately.
  */
-export function withoutAccess(status: unknown): unknown {
+export function plannedStatusFields(status: unknown): unknown {
   const { access: _access, schema: _schema, ...others } = asObject(status);
   return others;
 }

@@ -1,9 +1,9 @@
 /** Schemas of `spec.backup` and `spec.restore` of a KvorumCluster. */
 import { z } from 'zod';
-import { celRules, decryptionKey, objectName, timestamp } from './fields.js';
+import { celRules, decryptionKey, objectNameSchema, timestamp } from './fields.js';
 
 const persistentVolumeClaim = z.object({
-  claimName: objectName.min(1).describe('Name of a PVC in the same namespace. Any access mode works.'),
+  claimName: objectNameSchema.min(1).describe('Name of a PVC in the same namespace. Any access mode works.'),
   subPath: z.string().max(512).optional().describe('Directory within the volume. Defaults to its root.'),
 });
 
@@ -65,7 +65,7 @@ export const clusterBackup = z
   .object({
     target,
     credentials: z.object({
-      secretName: objectName
+      secretName: objectNameSchema
         .optional()
         .describe(`${credentialsSecret} It is reread for each backup. Defaults to the pods' cloud identity.`),
     }),
@@ -98,7 +98,7 @@ export const clusterRestore = z
       ]),
     }),
     credentials: z
-      .object({ secretName: objectName.describe(credentialsSecret) })
+      .object({ secretName: objectNameSchema.describe(credentialsSecret) })
       .describe("Credentials for the source. Defaults to backup.credentials, or the pods' cloud identity."),
     decryptionKey: decryptionKey.describe(
       'The key for encrypted backups. Pods mount it only until the cluster has been restored.',

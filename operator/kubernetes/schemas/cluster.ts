@@ -6,7 +6,7 @@ import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { workersMax } from '../objects/object-names.js';
 import { clusterBackup, clusterRestore } from './cluster-backup.js';
-import { celRules, conditions, count, objectName } from './fields.js';
+import { celRules, conditions, count, objectNameSchema } from './fields.js';
 
 export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
 
@@ -29,7 +29,9 @@ const storage = z
           'storage.size must be greater than 0',
         ]),
       }),
-    className: objectName.optional().describe('StorageClass of the volumes. Defaults to the default class.'),
+    className: objectNameSchema
+      .optional()
+      .describe('StorageClass of the volumes. Defaults to the default class.'),
   })
   .meta(
     celRules([
@@ -93,9 +95,9 @@ const clients = z
       ),
     issuerRef: z
       .object({
-        name: objectName.min(1),
-        kind: objectName.optional().describe('Issuer (default) or ClusterIssuer.'),
-        group: objectName.optional().describe('API group of the issuer. Defaults to cert-manager.io.'),
+        name: objectNameSchema.min(1),
+        kind: objectNameSchema.optional().describe('Issuer (default) or ClusterIssuer.'),
+        group: objectNameSchema.optional().describe('API group of the issuer. Defaults to cert-manager.io.'),
       })
       .describe(
         'The cert-manager issuer of the serving certificate. If unset, the operator creates a CA and issues ' +
@@ -118,7 +120,7 @@ const pod = z
     annotations: stringMap,
     labels: stringMap,
     nodeSelector: stringMap,
-    priorityClassName: objectName,
+    priorityClassName: objectNameSchema,
     tolerations: z.array(z.looseObject({})).max(64),
     affinity: z.looseObject({}),
   })
@@ -187,7 +189,7 @@ export const clusterSpec = z
       .describe("Worker image. Defaults to the operator's image. Changing it starts a rolling upgrade."),
     imagePullPolicy: z.enum(['Always', 'IfNotPresent', 'Never']).default('IfNotPresent'),
     imagePullSecrets: z
-      .array(z.object({ name: objectName }))
+      .array(z.object({ name: objectNameSchema }))
       .max(16)
       .optional(),
     storage: storage

@@ -11,7 +11,7 @@ export function celRules(...rules: [rule: string, message: string][]): Record<st
   return { 'x-kubernetes-validations': rules.map(([rule, message]) => ({ rule, message })) };
 }
 
-export const objectName = z.string().max(253);
+export const objectNameSchema = z.string().max(253);
 export const count = z.int().min(0);
 
 export const clusterName = z.string().max(40).describe('Name of the KvorumCluster in the same namespace.');
@@ -23,7 +23,7 @@ export const timestamp = z
   .meta({ format: 'date-time' });
 
 export const decryptionKey = z.object({
-  secretName: objectName.describe('Name of a Secret that contains the age private key, under any key.'),
+  secretName: objectNameSchema.describe('Name of a Secret that contains the age private key, under any key.'),
 });
 
 export const conditions = z

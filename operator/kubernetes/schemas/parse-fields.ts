@@ -3,7 +3,7 @@
  * against the installed CRD, which can be newer than this operator or edited by hand.
  */
 import type { z } from 'zod';
-import { asObject, isFields, limitDepth, type Fields } from '../objects/untrusted-fields.js';
+import { asObject, isJsonObject, limitDepth, type Fields } from '../objects/untrusted-fields.js';
 
 export interface ParsedFields<T> {
   /** The valid fields. An invalid field is absent or has its default. */
@@ -60,7 +60,7 @@ function remove(parent: Fields, [step, ...rest]: readonly PropertyKey[]): boolea
 /** Returns a copy without the removed values, and without null fields, which Kubernetes treats as unset. */
 function compact(value: unknown): unknown {
   if (Array.isArray(value)) return value.filter((item) => item !== removed).map(compact);
-  if (!isFields(value)) return value;
+  if (!isJsonObject(value)) return value;
   const entries = Object.entries(value).filter(([, item]) => item !== removed && item !== null);
   return Object.fromEntries(entries.map(([name, item]) => [name, compact(item)]));
 }

@@ -27,10 +27,10 @@ import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { scanHistory } from '../../../node/cluster/history/history-scan.js';
-import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
-import type { Positions } from '../../../node/cluster/watch/cursor.js';
+import type { PartitionLogPositions } from '../../../node/cluster/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
@@ -102,7 +102,7 @@ export class MemoryStore implements KvBackend {
 
   /** Started watches. The test delivers events through their sinks. */
   readonly watches: { request: WatchRequest; sink: WatchSink; resumed: number; isStopped: boolean }[] = [];
-  positions: Positions = new Map([[0, { epoch: 3, seq: 7 }]]);
+  positions: PartitionLogPositions = new Map([[0, { epoch: 3, seq: 7 }]]);
 
   watch(request: WatchRequest, sink: WatchSink): Watch {
     const watch = { request, sink, resumed: 0, isStopped: false };
@@ -170,7 +170,7 @@ export class MemoryStore implements KvBackend {
     const rejected = this.refused() ?? (this.rejectsWrites ? notApplied('noQuorum') : null);
     if (rejected !== null) return rejected;
     const { key, value, contentType, idempotencyKey } = operation;
-    const request = recordIdOf(operation);
+    const request = idempotencyRecordIdOf(operation);
     const before = this.idempotencyRecords.get(recordIdScope(request));
     if (idempotencyKey !== '' && before !== undefined) {
       if (before.request !== request) return notApplied('idempotencyConflict');

@@ -8,7 +8,7 @@ import { dataRoutes } from '../../../node/rest/data-routes.js';
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import { registerGatewayMetrics } from '../../../node/rest/api-metrics.js';
 import { timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';
-import type { Activity } from '../../../node/telemetry/status/activity.js';
+import type { WorkerActivityReport } from '../../../node/telemetry/status/activity.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { RunningApi } from './running-api.js';
 
@@ -103,7 +103,7 @@ describe('status endpoints', () => {
     for (let key = 0; key < 3; key += 1) expect((await api.put(`key-${key}`, 'x')).status).toBe(201);
     const activity = await read('/v1/activity', `/v1/activity?since=${before}`);
     expect(activity).toMatchObject({ worker: 'a', bootId: 'run-a', slotMs });
-    const { slots, disk } = activity as Activity;
+    const { slots, disk } = activity as WorkerActivityReport;
     const counts = slots.flatMap((slot) => slot.counts.map(([, writes]) => writes));
     expect(counts.reduce((sum, writes) => sum + writes, 0)).toBe(3);
     expect(slots.every(({ slot, failed }) => slot >= before && failed === 0)).toBe(true);
@@ -118,7 +118,7 @@ describe('status endpoints', () => {
     const requested = ['/v1/kv/a', '/v1/keys'].map(async (path) => (await api.fetch(path)).status);
     expect(await Promise.all(requested)).toEqual([503, 503]);
     expect((await api.put('a', 'x')).status).toBe(503);
-    const { slots } = (await read('/v1/activity')) as Activity;
+    const { slots } = (await read('/v1/activity')) as WorkerActivityReport;
     expect(slots.reduce((sum, { failed }) => sum + failed, 0)).toBe(3);
   });
 

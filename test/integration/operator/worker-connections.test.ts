@@ -6,7 +6,7 @@ import { helloCodec } from '../../../core/protocol/messages/peer-message.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
 import { TcpWorkerConnections } from '../../../operator/network/tcp-worker-connections.js';
 import { SystemClock } from '../../../platform/time/clock.js';
-import { EndOfTick } from '../../../platform/time/end-of-tick.js';
+import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { accept } from '../../../platform/stream/transport.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
@@ -46,7 +46,7 @@ describe('controller connections', () => {
       settings: streamSettings(
         { maxPeerQueueBytes: 1_000_000, peerIdleTimeoutMs: 1_500 },
         new SystemClock(),
-        new EndOfTick(),
+        new EndOfTickScheduler(),
       ),
       connectTimeoutMs: 500,
       helloTimeoutMs: 3_000,

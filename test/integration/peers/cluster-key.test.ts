@@ -10,7 +10,7 @@ import { helloCodec } from '../../../core/protocol/messages/peer-message.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
 import { ClusterKeyError, type ClusterKeys } from '../../../platform/stream/cluster-keys.js';
-import { KeyFile } from '../../../platform/stream/key-file.js';
+import { FileBackedClusterKeys } from '../../../platform/stream/key-file.js';
 import { probeStream } from '../../../platform/stream/stream-probe.js';
 import type { ProbeOutcome } from '../../../core/control/control-event.js';
 import {
@@ -29,10 +29,10 @@ const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-keys-'));
 const [one, two] = ['11'.repeat(32), '22'.repeat(32)];
 let files = 0;
 
-function keys(...lines: string[]): KeyFile {
+function keys(...lines: string[]): FileBackedClusterKeys {
   const file = path.join(directory, `${(files += 1)}.key`);
   writeFileSync(file, `${lines.join('\n')}\n`);
-  return new KeyFile(file);
+  return new FileBackedClusterKeys(file);
 }
 
 function withKeys(...lines: string[]): { keys: ClusterKeys } {
@@ -147,7 +147,7 @@ it('the cluster key file is reloaded: valid changes take effect and invalid ones
     jest.advanceTimersByTime(20_000);
   };
   writeFileSync(file, one);
-  const found = new KeyFile(file);
+  const found = new FileBackedClusterKeys(file);
   const [before] = found.all;
   found.watch(
     (identities) => reported.push(`${identities.length} keys`),
@@ -168,6 +168,6 @@ it.each([
 ])('an invalid key file (%s) is rejected with a descriptive error', (_title, text) => {
   const file = path.join(directory, 'bad.key');
   writeFileSync(file, text);
-  expect(() => new KeyFile(file)).toThrow(ClusterKeyError);
-  expect(() => new KeyFile(path.join(directory, 'none'))).toThrow(/cannot be read/);
+  expect(() => new FileBackedClusterKeys(file)).toThrow(ClusterKeyError);
+  expect(() => new FileBackedClusterKeys(path.join(directory, 'none'))).toThrow(/cannot be read/);
 });

@@ -10,7 +10,7 @@ import { TcpControllers } from '../../../node/cluster/peers/tcp-controllers.js';
 import { TcpListener } from '../../../node/cluster/peers/tcp-listener.js';
 import { TcpPeers } from '../../../node/cluster/peers/tcp-peers.js';
 import { SystemClock } from '../../../platform/time/clock.js';
-import { EndOfTick } from '../../../platform/time/end-of-tick.js';
+import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { dial as dialWithKey } from '../../../platform/stream/transport.js';
@@ -104,7 +104,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
         peerIdleTimeoutMs: settings.silentMs ?? 1_500,
       },
       new SystemClock(),
-      new EndOfTick(),
+      new EndOfTickScheduler(),
     ),
     connectTimeoutMs: 500,
     helloTimeoutMs: 500,

@@ -327,7 +327,7 @@ describe('backup failure handling', () => {
 
   it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {
     const { BackupWriter } = await import('../../../node/backup/snapshot/backup-writer.js');
-    const { packGroups } = await import('../../../node/storage/entry-batch.js');
+    const { packEntryGroups } = await import('../../../node/storage/entry-batch.js');
     const { entries } = await import('./entries.js');
     const source = createHarness();
     source.write(0, {});
@@ -345,7 +345,7 @@ describe('backup failure handling', () => {
       });
       archiver.handle({ type: 'archive', partitions: [0] });
       archiver.handle({ type: 'following', partition: 0, readId: 1, epoch: 5, afterSeq: 1 });
-      const packed = new Uint8Array(packGroups([{ partition: 0, epoch: 0, entries: entries(5, 3, 4) }]));
+      const packed = new Uint8Array(packEntryGroups([{ partition: 0, epoch: 0, entries: entries(5, 3, 4) }]));
       archiver.handle({ type: 'entries', packed });
       while (!JSON.stringify(sent).includes('taken')) await nextTurn();
       return JSON.stringify(sent).includes('have a gap');

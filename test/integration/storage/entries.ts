@@ -3,7 +3,11 @@ import { encodeEntry, type Entry, type EntryContent } from '../../../core/protoc
 import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
 import type Database from 'better-sqlite3';
 import { checksum } from '../../../platform/checksum.js';
-import { blockHeaderBytes, readBlockHeader, readBlockItems } from '../../../node/storage/log/log-block.js';
+import {
+  blockHeaderBytes,
+  readBlockHeader,
+  readEntryDescriptors,
+} from '../../../node/storage/log/log-block.js';
 
 export function bytesOf(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text));
@@ -66,7 +70,7 @@ export function promise(partition: number, epoch: number): LogCommand {
 export function corruptEntry(database: Database.Database, partition: number, seq: number): boolean {
   const slots = database.prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log').raw().all();
   for (const [slot, block] of slots) {
-    const item = readBlockItems(block, readBlockHeader(block)).find(
+    const item = readEntryDescriptors(block, readBlockHeader(block)).find(
       (one) => one.partition === partition && one.seq === seq && !one.isTruncated,
     );
     if (item === undefined) continue;

@@ -2,9 +2,9 @@ import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import { packChanges, resultBytesMax } from '../../../core/protocol/wire/entry-changes.js';
+import { packChanges, maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
 import { messageBytesMax } from '../../../core/protocol/wire/message-fields.js';
-import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { TableScrub } from '../../../node/storage/table/table-scrub.js';
 import { put } from '../../unit/replication/sample-entries.js';
@@ -63,8 +63,11 @@ describe('idempotency records in blocks', () => {
   it('are split by size, so that large results can be copied to another worker', () => {
     const table = open();
     const change = { kind: 'put', created: true, key: Buffer.from('k'), contentType: '' } as const;
-    const value = packChanges([{ ...change, value: Buffer.alloc(0) }], Buffer.alloc(resultBytesMax, 'r'));
-    const count = messageBytesMax / resultBytesMax + 1;
+    const value = packChanges(
+      [{ ...change, value: Buffer.alloc(0) }],
+      Buffer.alloc(maxStoredResultBytes, 'r'),
+    );
+    const count = messageBytesMax / maxStoredResultBytes + 1;
     const entries = Array.from({ length: count }, (_, at) =>
       entry(5, at + 1, { kind: 'changes', key: 'k', value, idempotencyKey: `id-${at + 1}`, logTime: 5_000 }),
     );
@@ -92,7 +95,7 @@ describe('idempotency records in blocks', () => {
   it('are found by their scope, even if the request fingerprint differs', () => {
     const table = open();
     const idOf = (key: string, value: string) =>
-      recordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
+      idempotencyRecordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
     write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')]);
     expect(table.getIdempotencyRecord(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
     const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];

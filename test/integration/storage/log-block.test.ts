@@ -4,13 +4,13 @@ import type { Entry } from '../../../core/protocol/wire/entry.js';
 import {
   BlockBuilder,
   blockBytes,
-  markItemsTruncated,
+  markEntriesTruncated,
   readEntryBytes,
   blockHeaderBytes,
   isLargeEntry,
-  itemBytes,
+  entryDescriptorBytes,
   readBlockHeader,
-  readBlockItems,
+  readEntryDescriptors,
   MultiBlockRecordBuilder,
 } from '../../../node/storage/log/log-block.js';
 import { entry, entryOfSize } from './entries.js';
@@ -27,7 +27,7 @@ interface Found {
 function found(blocks: readonly Uint8Array[]): Found[] {
   const [first = new Uint8Array(0)] = blocks;
   const head = readBlockHeader(first);
-  return readBlockItems(first, head).map((item) => {
+  return readEntryDescriptors(first, head).map((item) => {
     const bytes = readEntryBytes(head, item, (piece) => blocks[piece] ?? null);
     if (bytes === null) throw new Error(`requested a piece beyond the end of entry ${item.seq}`);
     const { partition, epoch, seq } = item;
@@ -63,7 +63,7 @@ describe('log block', () => {
   });
 
   it('accepts an entry that exactly fills the block', () => {
-    const most = blockBytes - blockHeaderBytes - itemBytes;
+    const most = blockBytes - blockHeaderBytes - entryDescriptorBytes;
     expect(new BlockBuilder().fits(entryOfSize(1, most))).toBe(true);
     expect(new BlockBuilder().fits(entryOfSize(1, most + 1))).toBe(false);
   });
@@ -74,7 +74,7 @@ describe('log block', () => {
     builder.add(2, entry(5, 2));
     const intact = builder.seal(7).slice();
     for (let at = 0; at < blockBytes; at += 1) {
-      if (at >= blockHeaderBytes && at < blockBytes - 2 * itemBytes) continue;
+      if (at >= blockHeaderBytes && at < blockBytes - 2 * entryDescriptorBytes) continue;
       const block = intact.slice();
       block[at] = (block[at] ?? 0) ^ 0x10;
       expect(() => readBlockHeader(block)).toThrow('corrupt');
@@ -88,9 +88,9 @@ describe('log block', () => {
     for (let seq = 1; seq <= 3; seq += 1)
       for (const partition of [1, 2]) builder.add(partition, entry(5, seq));
     const block = builder.seal(7);
-    markItemsTruncated(block, 7, 1, 1);
+    markEntriesTruncated(block, 7, 1, 1);
     const head = readBlockHeader(block);
-    const cut = readBlockItems(block, head).filter(({ isTruncated: isCut }) => isCut);
+    const cut = readEntryDescriptors(block, head).filter(({ isTruncated: isCut }) => isCut);
     expect(cut.map(({ partition, seq }) => [partition, seq])).toEqual([
       [1, 2],
       [1, 3],
@@ -105,7 +105,7 @@ describe('a log record that spans several blocks', () => {
       fc.integer({ min: 2_000, max: 9_000 }),
       // Sizes that end exactly at a block boundary, or just past it.
       fc.constantFrom(
-        blockBytes - blockHeaderBytes - itemBytes,
+        blockBytes - blockHeaderBytes - entryDescriptorBytes,
         blockBytes - blockHeaderBytes,
         2 * (blockBytes - blockHeaderBytes),
       ),
@@ -124,7 +124,7 @@ describe('a log record that spans several blocks', () => {
             expect(readBlockHeader(block)).toMatchObject({ record, piece, pieces: blocks.length, items });
           });
           expect(found(blocks)).toEqual(taken);
-          const needed = (bytes + taken.length * itemBytes) / (blockBytes - blockHeaderBytes);
+          const needed = (bytes + taken.length * entryDescriptorBytes) / (blockBytes - blockHeaderBytes);
           expect(blocks).toHaveLength(Math.ceil(needed));
           expect(taken.length === 1 || blocks.length <= 8).toBe(true);
           taken = [];
@@ -144,7 +144,7 @@ describe('a log record that spans several blocks', () => {
   });
 
   it('is used for entries too large for two to share a block', () => {
-    const half = (blockBytes - blockHeaderBytes) / 2 - itemBytes;
+    const half = (blockBytes - blockHeaderBytes) / 2 - entryDescriptorBytes;
     const builder = new BlockBuilder();
     builder.add(1, entryOfSize(1, half));
     expect([isLargeEntry(entryOfSize(2, half)), builder.fits(entryOfSize(2, half))]).toEqual([false, true]);
@@ -152,7 +152,7 @@ describe('a log record that spans several blocks', () => {
   });
 
   it('fills at most eight blocks, including its entry index', () => {
-    const capacity = 8 * (blockBytes - blockHeaderBytes) - 2 * itemBytes;
+    const capacity = 8 * (blockBytes - blockHeaderBytes) - 2 * entryDescriptorBytes;
     const builder = new MultiBlockRecordBuilder();
     builder.add(1, entryOfSize(1, capacity - 3_000));
     expect(builder.fits(entryOfSize(2, 3_001))).toBe(false);

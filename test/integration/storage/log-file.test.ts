@@ -3,7 +3,7 @@ import Database from 'better-sqlite3';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
 import { entryContent } from '../../../core/protocol/wire/entry.js';
-import { fieldsChecksum } from '../../../platform/checksum.js';
+import { checksumOfFields } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
 import { applicationIds, migrate } from '../../../node/storage/schema-migration.js';
@@ -256,7 +256,7 @@ describe('LogFile', () => {
     const database = new Database(':memory:');
     migrate(database, applicationIds.log, logMigrations.slice(0, 1));
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
-    const sum = fieldsChecksum([run.id, run.storeId, run.bootCount, run.runId]);
+    const sum = checksumOfFields([run.id, run.storeId, run.bootCount, run.runId]);
     database.exec(`INSERT INTO peer_runs VALUES ('w2', 'b', 3, 'r', ${sum})`);
     expect(open(database).recovered(() => 0).peerRuns).toEqual([run]);
   });

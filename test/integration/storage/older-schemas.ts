@@ -5,7 +5,7 @@ import type Database from 'better-sqlite3';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { encodeStoreRow } from '../../../node/storage/log/log-columns.js';
-import { parseBlock } from '../../../node/storage/table/idempotency-blocks.js';
+import { parseIdempotencyBlock } from '../../../node/storage/table/idempotency-blocks.js';
 import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { crashImage, createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
@@ -51,7 +51,7 @@ export function revertToReplyRows(database: Database.Database): void {
     JOIN (SELECT partition, slot FROM replicas UNION SELECT partition, slot FROM stages) USING (slot)`;
   const insert = database.prepare('INSERT INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)');
   for (const [partition, lastSeq, text, sum, slot] of database.prepare<[], Block>(sql).raw().all()) {
-    for (const reply of parseBlock(partition, lastSeq, text, sum)) {
+    for (const reply of parseIdempotencyBlock(partition, lastSeq, text, sum)) {
       const { seq, epoch, idempotencyKey, kind, created, digest, logTime } = reply;
       const checksum = idempotencyRecordChecksum(partition, reply);
       insert.run(slot, seq, epoch, idempotencyKey, kind, Number(created), digest, logTime, checksum);

@@ -18,7 +18,7 @@ import type { RangeRead, TableRange } from '../../../core/protocol/messages/rang
 import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { Random } from '../random.js';
-import type { StartingBoot } from '../../../node/storage/crash-recovery.js';
+import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { LogReplica } from '../../../node/storage/log/log-commands.js';
 import { ModelLog } from './model-log.js';
 import { readModelRange } from './model-range.js';
@@ -188,7 +188,7 @@ export class ModelEngine implements StorageEngine {
     return this.log?.storeId ?? '';
   }
 
-  open(run: StartingBoot): Opened {
+  open(run: WorkerBootIdentity): Opened {
     if (this.log === null) {
       this.log = new ModelLog(this.newStoreId());
       this.table = { storeId: this.log.storeId, partitions: new Map() };

@@ -12,7 +12,7 @@ import type {
 } from '../../../core/protocol/messages/log-command.js';
 import { PeerBootHistory } from '../../../core/replication/state/peer-boot-history.js';
 import { maxRecordedBoots } from '../../../node/storage/log/log-identity.js';
-import type { StartingBoot } from '../../../node/storage/crash-recovery.js';
+import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import {
   executeLogCommand,
   type LogReplica,
@@ -47,7 +47,7 @@ export class ModelLog implements LogTransaction {
     return commands.map((command) => executeLogCommand(command, this));
   }
 
-  startRun({ worker, runId }: StartingBoot): void {
+  startRun({ worker, runId }: WorkerBootIdentity): void {
     this.worker = worker;
     this.bootCount += 1;
     this.runs = [...this.runs, { bootCount: this.bootCount, runId, startPosition: this.position }].slice(

@@ -12,7 +12,7 @@ import type { RangeRead, TableRange } from '../../../core/protocol/messages/rang
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { DataLossError, ForeignStoreError } from '../../../node/storage/storage-error.js';
-import { recoverLocalStore, type StartingBoot } from '../../../node/storage/crash-recovery.js';
+import { recoverLocalStore, type WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { PartitionSnapshotReader } from '../../../node/storage/table/partition-snapshot.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { freePageBytes } from '../../../node/storage/table/table-vacuum.js';
@@ -147,7 +147,7 @@ export class SqliteEngine implements StorageEngine {
     this.openTable().drop(partition);
   }
 
-  open(run: StartingBoot): Opened {
+  open(run: WorkerBootIdentity): Opened {
     const newStoreId = this.newStoreId();
     try {
       const { clusterId } = this;

@@ -13,7 +13,7 @@ import type {
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
-import type { StartingBoot } from '../../../node/storage/crash-recovery.js';
+import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { Random } from '../random.js';
 
 export interface StagedChunk {
@@ -91,7 +91,7 @@ export interface StorageEngine {
    * Opens the files as at process start: runs recovery and increments the boot count. Creates a local store
    * if there is none.
    */
-  open(run: StartingBoot): Opened;
+  open(run: WorkerBootIdentity): Opened;
   /** Handles process termination. A power loss randomly keeps or discards unsynced writes. */
   end(ending: Ending, random: Random): LostWrites | null;
   image(): StorageImage;

@@ -6,7 +6,11 @@ import type { AddressInfo } from 'node:net';
 import express from 'express';
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import type { SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
-import { statusPageAssets, statusPagePaths, streamPath } from '../../../operator/status-page/page-routes.js';
+import {
+  statusPageAssets,
+  statusPagePaths,
+  eventStreamPath,
+} from '../../../operator/status-page/page-routes.js';
 import { serveStaticAssets } from '../../../platform/http/static-routes.js';
 
 const beatMs = 3_000;
@@ -26,7 +30,7 @@ export class SnapshotServer {
     const app = express();
     const server = createServer(app);
     const exampleSnapshots = new SnapshotServer(server, snapshot);
-    app.get(streamPath, (_request, response) => {
+    app.get(eventStreamPath, (_request, response) => {
       response.writeHead(200, { 'Content-Type': 'text/event-stream' });
       exampleSnapshots.viewers.add(response);
       response.on('close', () => exampleSnapshots.viewers.delete(response));

@@ -18,7 +18,7 @@ import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { streamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
-import { EndOfTick } from '../../../platform/time/end-of-tick.js';
+import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { serveFakeApi, type FakeHttpServer } from '../../support/fake-api/http-server.js';
 import { eventually } from './cluster.js';
@@ -95,7 +95,7 @@ export class ClusterWithApi {
           {
             self: { role: 'controller', ...self, runId },
             keys: testKeys,
-            settings: streamSettings(limits, timers, new EndOfTick()),
+            settings: streamSettings(limits, timers, new EndOfTickScheduler()),
             connectTimeoutMs: limits.peerConnectTimeoutMs,
             helloTimeoutMs: limits.peerIdleTimeoutMs,
             logger,

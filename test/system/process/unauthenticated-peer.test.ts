@@ -5,7 +5,7 @@
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { dial } from '../../../platform/stream/transport.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
-import { KeyFile } from '../../../platform/stream/key-file.js';
+import { FileBackedClusterKeys } from '../../../platform/stream/key-file.js';
 import { ProcessCluster } from './cluster.js';
 import { attack, keyFileOf, peerPorts } from './peer-attacker.js';
 
@@ -19,7 +19,7 @@ afterEach(async () => {
 
 /** Returns whether a client with the cluster key gets a response, which shows that the port itself works. */
 async function acceptsAuthenticatedPeer(running: ProcessCluster): Promise<boolean> {
-  const key = new KeyFile(keyFileOf(running)).forAttempt(0);
+  const key = new FileBackedClusterKeys(keyFileOf(running)).forAttempt(0);
   const socket = dial({ host: '127.0.0.1', port: peerPorts(running)[0] ?? 0 }, key);
   socket.write(preamble('stream'));
   const hasResponded = await new Promise<boolean>((resolve) => {

@@ -7,7 +7,7 @@ import type { KvorumError } from '../../../core/errors.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import type { ApiRequest } from '../../../node/rest/request-types.js';
-import { getCommand } from '../../../node/service/operations/get.js';
+import { createGetCommand } from '../../../node/service/operations/get.js';
 import { AuditLog } from '../../../platform/access/audit-log.js';
 import type { AuditLevel } from '../../../platform/access/auth-mode.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
@@ -123,7 +123,7 @@ describe('the audit log', () => {
     (level, result) => {
       const { gate, request, output } = audited(level);
       output.backlogBytes = 17 * 1024 * 1024;
-      const get = getCommand(key);
+      const get = createGetCommand(key);
       expect([request(put), request({ type: 'import' }), request(get)]).toEqual([
         result,
         result,

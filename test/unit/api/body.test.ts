@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
-import { ChunkedBody, SizedBody, type Body } from '../../../node/rest/server/body.js';
+import { ChunkedBody, FixedLengthBody, type Body } from '../../../node/rest/server/body.js';
 
 const tooLarge = () => new KvorumError('value-too-large', 'too large');
 
@@ -43,7 +43,7 @@ describe('an HTTP request body of known length', () => {
     const pieces = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 20 });
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), pieces, (value, sizes) => {
-        const body = new SizedBody(value.length, counting());
+        const body = new FixedLengthBody(value.length, counting());
         const rest = pushAll(body, Buffer.concat([value, Buffer.from('next')]), sizes);
         expect(body.isComplete).toBe(true);
         expect(body.value()).toEqual(value);
@@ -54,7 +54,7 @@ describe('an HTTP request body of known length', () => {
 
   it('charges the memory budget for received bytes, not for the declared length', () => {
     const budget = counting();
-    const body = new SizedBody(1_000_000, budget);
+    const body = new FixedLengthBody(1_000_000, budget);
     body.push(Buffer.alloc(10));
     expect(budget.taken).toBeLessThan(20_000);
     pushAll(body, Buffer.alloc(999_990), Array<number>(100).fill(10_000));

@@ -1,7 +1,7 @@
 /** Tests entity tags (RFC 9110) and the preconditions that use them. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { parseTagCondition, writePrecondition } from '../../../node/rest/entity-tag.js';
+import { parseEntityTagCondition, parseWritePrecondition } from '../../../node/rest/entity-tag.js';
 import { formatVersion, matchesVersionList, parseVersion } from '../../../node/service/versions.js';
 
 describe('versions', () => {
@@ -41,34 +41,34 @@ describe('HTTP preconditions', () => {
     ['"", "a,b", "1-2"', ['1-2']],
     ['"foreign"', []],
   ])('parse %j', (text, expected) => {
-    const versions = parseTagCondition('If-Match', text).versions;
+    const versions = parseEntityTagCondition('If-Match', text).versions;
     const expectedTexts = expected?.map((item) => (typeof item === 'string' ? item : item.join('-'))) ?? null;
     expect(versions?.map(formatVersion) ?? null).toEqual(expectedTexts);
   });
 
   it('compare strongly for If-Match and weakly for If-None-Match', () => {
-    expect(parseTagCondition('If-Match', 'W/"1-2"').versions).toEqual([]);
-    expect(parseTagCondition('If-None-Match', 'W/"1-2"').versions).toEqual([{ epoch: 1, seq: 2 }]);
+    expect(parseEntityTagCondition('If-Match', 'W/"1-2"').versions).toEqual([]);
+    expect(parseEntityTagCondition('If-None-Match', 'W/"1-2"').versions).toEqual([{ epoch: 1, seq: 2 }]);
   });
 
   it.each(['', ' ', ',', '1-2', '"1-2', '"1-2" "3-4"', '"1-2""3-4"', '*, "1-2"', 'w/"1-2"', '"a b"', '""x'])(
     'reject %j',
     (text) => {
-      expect(() => parseTagCondition('If-Match', text)).toThrow(/If-Match/);
+      expect(() => parseEntityTagCondition('If-Match', text)).toThrow(/If-Match/);
     },
   );
 
   it('are limited to 256 entity tags', () => {
     const list = (count: number) => Array.from({ length: count }, (_, index) => `"1-${index + 1}"`).join();
-    expect(parseTagCondition('If-Match', list(256)).versions).toHaveLength(256);
-    expect(() => parseTagCondition('If-Match', list(257))).toThrow(/more than 256/);
+    expect(parseEntityTagCondition('If-Match', list(256)).versions).toHaveLength(256);
+    expect(() => parseEntityTagCondition('If-Match', list(257))).toThrow(/more than 256/);
   });
 
   it('parse or reject arbitrary long input without hanging', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[ ,"W/*a1-]{0,2000}$/), (text) => {
         try {
-          expect(Array.isArray(parseTagCondition('If-None-Match', text).versions ?? [])).toBe(true);
+          expect(Array.isArray(parseEntityTagCondition('If-None-Match', text).versions ?? [])).toBe(true);
         } catch (error) {
           expect(String(error)).toMatch(/If-None-Match/);
         }
@@ -86,12 +86,12 @@ describe('HTTP preconditions', () => {
   });
 
   it('of a write allow at most one of If-Match and If-None-Match', () => {
-    expect(writePrecondition(null, null)).toEqual({ type: 'none', versions: null });
-    expect(writePrecondition('*', null)).toEqual({ type: 'ifMatch', versions: null });
-    expect(writePrecondition(null, '"1-2"')).toEqual({
+    expect(parseWritePrecondition(null, null)).toEqual({ type: 'none', versions: null });
+    expect(parseWritePrecondition('*', null)).toEqual({ type: 'ifMatch', versions: null });
+    expect(parseWritePrecondition(null, '"1-2"')).toEqual({
       type: 'ifNoneMatch',
       versions: [{ epoch: 1, seq: 2 }],
     });
-    expect(() => writePrecondition('*', '*')).toThrow(/cannot be combined/);
+    expect(() => parseWritePrecondition('*', '*')).toThrow(/cannot be combined/);
   });
 });

@@ -1,7 +1,7 @@
 /** Tests the decoding and validation of keys and query strings in request targets. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { parseKey, parseQuery, splitTarget } from '../../../node/rest/key-path.js';
+import { parseKey, parseQuery, splitRequestTarget } from '../../../node/rest/key-path.js';
 
 const keyOf = (encoded: string) => parseKey(`/v1/kv/${encoded}`, 1_024).toString('utf8');
 
@@ -84,7 +84,7 @@ describe('a request target', () => {
     ['*', '*', ''],
     ['//host/v1', '//host/v1', ''],
   ])('%j is split into path and query', (target, path, query) => {
-    expect(splitTarget(target)).toEqual({ path, query });
+    expect(splitRequestTarget(target)).toEqual({ path, query });
   });
 });
 

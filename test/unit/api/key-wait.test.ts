@@ -1,6 +1,6 @@
 /** Checks that a request with `wait=` completes when its client's permissions are revoked. */
 import { expect, it } from '@jest/globals';
-import { KeyWait } from '../../../node/service/key-wait.js';
+import { KeyChangeWaiter } from '../../../node/service/key-change-waiter.js';
 
 it('a blocking read does not start to wait if its permission is revoked during its first read', () => {
   const reads: ((result: { type: string }) => void)[] = [];
@@ -8,7 +8,7 @@ it('a blocking read does not start to wait if its permission is revoked during i
   const results: string[] = [];
   const watch = { start: () => undefined, stop: () => undefined };
   const store = { ring: () => ({ partitionCount: 1 }), watch: () => watch };
-  new KeyWait<{ type: string }>(
+  new KeyChangeWaiter<{ type: string }>(
     {
       key: Uint8Array.of(97),
       waitMs: 1,

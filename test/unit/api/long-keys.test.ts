@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { parseHead } from '../../../node/rest/server/parse-head.js';
-import { splitTarget } from '../../../node/rest/key-path.js';
+import { splitRequestTarget } from '../../../node/rest/key-path.js';
 import { parseKeyCommand } from '../../../node/rest/routes/kv-request.js';
 
 it('stored keys that exceed the current length limit can be read and deleted, but not written', () => {
@@ -9,7 +9,7 @@ it('stored keys that exceed the current length limit can be read and deleted, bu
   const call = (method: string) => {
     const lines = [`${method} /v1/kv/${'k'.repeat(900)} HTTP/1.1`, 'Host: x', 'Content-Length: 0'];
     const { head } = parseHead(lines.join('\r\n'), 64);
-    return parseKeyCommand(head, splitTarget(head.target), limits);
+    return parseKeyCommand(head, splitRequestTarget(head.target), limits);
   };
   for (const method of ['GET', 'HEAD', 'DELETE']) expect(() => call(method)).not.toThrow();
   expect(() => call('PUT')).toThrow('longer than 100 bytes');
@@ -20,7 +20,7 @@ it('stored keys that exceed the current length limit can be renewed and released
   const post = (query: string) => {
     const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];
     const { head } = parseHead(lines.join('\r\n'), 64);
-    return parseKeyCommand(head, splitTarget(head.target), limits);
+    return parseKeyCommand(head, splitRequestTarget(head.target), limits);
   };
   for (const query of ['renew=30', 'release']) expect(() => post(query)).not.toThrow();
   expect(() => post('increment=1')).toThrow('--max-key-bytes');

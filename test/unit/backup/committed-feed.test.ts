@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import type { HistoryReadOutcome, HistoryRead } from '../../../core/protocol/messages/history.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { CommittedFeed } from '../../../node/backup/committed-feed.js';
-import { unpackGroups } from '../../../node/storage/entry-batch.js';
+import { unpackEntryGroups } from '../../../node/storage/entry-batch.js';
 import { entry } from '../../integration/storage/entries.js';
 
 const valueBytes = 100_000;
@@ -45,7 +45,7 @@ function fed(logs: BusyLogs, afterSeq: number) {
     replicas: logs,
     send(packed) {
       bytes.push(packed.length);
-      const groups = unpackGroups(new Uint8Array(packed).buffer);
+      const groups = unpackEntryGroups(new Uint8Array(packed).buffer);
       sent.push(groups.map(({ partition, entries }) => ({ partition, seqs: entries.map(({ seq }) => seq) })));
     },
     onGap: () => false,

@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
-import { recordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { defaultOperationFields, toStoreOperation } from '../../../node/service/store-operations.js';
 import { unconditional, type Condition } from '../../../node/service/write.js';
 import { buildRing } from '../../support/ring-builder.js';
@@ -46,7 +46,9 @@ it('a retry of a put is recognized even if a worker of release 0.2.0 sent the fi
   const encoded = encodeTransaction({ conditions: [], operations, reads: [key] });
   const fields = { key, value: encoded, contentType: '', precondition: unconditional, idempotencyKey: 'id' };
   const { received } = forward(putWithTtl(unconditional), true);
-  expect(received.map(recordIdOf)).toEqual([recordIdOf({ type: 'transaction', ...fields })]);
+  expect(received.map(idempotencyRecordIdOf)).toEqual([
+    idempotencyRecordIdOf({ type: 'transaction', ...fields }),
+  ]);
 });
 
 it('a worker does not forward a condition that a primary of release 0.2.0 would misread', () => {

@@ -14,10 +14,10 @@ import { certificateRequest } from '../../../operator/kubernetes/objects/certifi
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,
-  emptySpecRecord,
-  parseSpecRecord,
-} from '../../../operator/kubernetes/objects/spec-record.js';
-import { updateSpecRecord } from '../../../operator/kubernetes/objects/spec-record.js';
+  emptySavedSpec,
+  parseSavedSpec,
+} from '../../../operator/kubernetes/objects/saved-spec.js';
+import { updateSavedSpec } from '../../../operator/kubernetes/objects/saved-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, sameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
@@ -40,10 +40,10 @@ const base = buildObservedState({ workers: [{}, {}, {}] });
 it('the planner handles any fuzzed KvorumCluster without weakening its authentication and TLS modes', async () => {
   const example = exampleResource('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
-  const previous = updateSpecRecord(emptySpecRecord, objectOf(JSON.stringify(example)), 1);
+  const previous = updateSavedSpec(emptySavedSpec, objectOf(JSON.stringify(example)), 1);
   const failures = await failedMutations(example, (text) => {
     const object = objectOf(text);
-    parseSpecRecord(JSON.stringify(updateSpecRecord(previous, object, 1)));
+    parseSavedSpec(JSON.stringify(updateSavedSpec(previous, object, 1)));
     const cluster = parseKvorumCluster(object, null);
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
@@ -87,7 +87,7 @@ it.each([
 
 it('a fuzzed saved copy of the spec never weakens the authentication mode', async () => {
   const record = {
-    ...emptySpecRecord,
+    ...emptySavedSpec,
     uid: 'uid-kv',
     generation: 1,
     revision: 1,
@@ -95,7 +95,7 @@ it('a fuzzed saved copy of the spec never weakens the authentication mode', asyn
   const document = { ...record, spec: { clients: { auth: 'enforce' } }, retained: { 'backup.log': {} } };
   const failures = await failedMutations(document, (text) => {
     const object = objectOf('{}');
-    const updated = updateSpecRecord(parseSpecRecord(text), object, 1);
+    const updated = updateSavedSpec(parseSavedSpec(text), object, 1);
     const spec = effectiveSpec(updated, object);
     JSON.stringify([updated, spec]);
     expect(parseKvorumCluster({ ...object, spec } as ApiObject, null).spec.auth).toBe('enforce');

@@ -6,9 +6,9 @@ import { readCrds, type CustomResource } from '../../../operator/kubernetes/cust
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,
-  emptySpecRecord,
-  updateSpecRecord,
-} from '../../../operator/kubernetes/objects/spec-record.js';
+  emptySavedSpec,
+  updateSavedSpec,
+} from '../../../operator/kubernetes/objects/saved-spec.js';
 import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { withCurrentNames, withPreviousNames } from '../../../operator/kubernetes/schemas/renamed-fields.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
@@ -142,16 +142,16 @@ describe('the operator’s saved copy of the spec', () => {
     clients: { allowUnauthenticatedLoopback: false },
     backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } },
   };
-  const record = updateSpecRecord(emptySpecRecord, objectOf(spec, 1, { revision4: true }), 4);
+  const record = updateSavedSpec(emptySavedSpec, objectOf(spec, 1, { revision4: true }), 4);
 
   it('retains the renamed fields that the CRD of 0.2.0 prunes', () => {
     const object = objectOf({ clients: {}, backup: { target: {} } }, 2, {});
-    expect(effectiveSpec(updateSpecRecord(record, object, 4), object)).toEqual(spec);
+    expect(effectiveSpec(updateSavedSpec(record, object, 4), object)).toEqual(spec);
   });
 
   it('does not override a field that is set under its previous name', () => {
     const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
-    expect(updateSpecRecord(record, object, 4).retained).toEqual({});
+    expect(updateSavedSpec(record, object, 4).retained).toEqual({});
   });
 });
 

@@ -10,7 +10,11 @@ import {
   deprecatedSettings,
   withDeprecatedVariables,
 } from '../../../platform/configuration/deprecated-settings.js';
-import { environmentName, configFileKeys, flagName } from '../../../platform/configuration/setting-name.js';
+import {
+  environmentVariableName,
+  configFileKeys,
+  flagName,
+} from '../../../platform/configuration/setting-name.js';
 import type { Settings } from '../../../platform/configuration/setting.js';
 
 const settings: Settings = {
@@ -53,10 +57,10 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
         values,
         deprecations: [`${flagName(old)} is deprecated; use ${flagName(name)}`],
       });
-      expect(read([], { [environmentName(old)]: oldText })).toMatchObject({
+      expect(read([], { [environmentVariableName(old)]: oldText })).toMatchObject({
         values,
         warnings: [],
-        deprecations: [`${environmentName(old)} is deprecated; use ${environmentName(name)}`],
+        deprecations: [`${environmentVariableName(old)} is deprecated; use ${environmentVariableName(name)}`],
       });
       expect(read(['--config', 'c'], {}, `${old}: '${oldText}'`)).toMatchObject({
         values,
@@ -66,8 +70,8 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
   });
 
   it('the setting is passed to pods under both its current and its deprecated name, which causes no warning', () => {
-    const variables = withDeprecatedVariables({ [environmentName(name)]: text });
-    expect(variables[environmentName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
+    const variables = withDeprecatedVariables({ [environmentVariableName(name)]: text });
+    expect(variables[environmentVariableName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
     expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });
   });
 });

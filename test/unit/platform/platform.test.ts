@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
-import { EndOfTick } from '../../../platform/time/end-of-tick.js';
+import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { socketReadCount } from '../../../platform/shared-read-buffer.js';
 import { checksum } from '../../../platform/checksum.js';
 import { createLogger, type Logger } from '../../../platform/logger.js';
@@ -29,9 +29,9 @@ async function waitIterations(count: number): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe('EndOfTick', () => {
+describe('EndOfTickScheduler', () => {
   it('runs deferred work, including nested work, before flushes', async () => {
-    const endOfTick = new EndOfTick();
+    const endOfTick = new EndOfTickScheduler();
     const order: string[] = [];
     endOfTick.flush(() => order.push('flush'));
     endOfTick.defer(() => {
@@ -44,7 +44,7 @@ describe('EndOfTick', () => {
   });
 
   it('runs the callbacks registered to run last after all flushes, and then flushes their output', async () => {
-    const endOfTick = new EndOfTick();
+    const endOfTick = new EndOfTickScheduler();
     const order: string[] = [];
     endOfTick.last(() => {
       order.push('last');
@@ -61,7 +61,7 @@ describe('EndOfTick', () => {
   });
 
   it('yields to the event loop when work keeps deferring more work', async () => {
-    const endOfTick = new EndOfTick();
+    const endOfTick = new EndOfTickScheduler();
     let runs = 0;
     const again = () => {
       runs += 1;
@@ -75,7 +75,7 @@ describe('EndOfTick', () => {
   });
 
   it('is postponed while sockets have more data, up to a limit', async () => {
-    const endOfTick = new EndOfTick();
+    const endOfTick = new EndOfTickScheduler();
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));
     await waitIterations(1);

@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals';
-import { ValueBudget } from '../../../node/replica/value-budget.js';
+import { TransactionMemoryBudget } from '../../../node/replica/value-budget.js';
 
 it('partitions share one byte budget for large values, but a stalled partition does not block the others', () => {
   let now = 0;
-  const budget = new ValueBudget({ now: () => now }, (run) => run());
+  const budget = new TransactionMemoryBudget({ now: () => now }, (run) => run());
   const isAdmitted = (partition: number) =>
     budget.reserve(partition, 16 * 1024 * 1024, () => undefined) !== null;
   expect([0, 0, 1].map(isAdmitted)).toEqual([true, false, false]);

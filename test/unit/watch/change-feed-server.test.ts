@@ -3,7 +3,7 @@ import {
   changesResponseCodec,
   type ChangesOutcome,
   type PartitionChanges,
-  type ChangesRead,
+  type ChangeFeedReadRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import { messageBytesMax } from '../../../core/protocol/wire/message-fields.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
@@ -12,7 +12,7 @@ import { ChangeFeedServer } from '../../../node/cluster/watch/change-feed-server
 
 it('the change feed keeps each response within the message size limit, and eventually returns all changes', () => {
   const entry = { epoch: 1, seq: 1, bytes: new Uint8Array(256 * 1024) };
-  const readChanges = (_partition: number, _epoch: number, { after }: ChangesRead, done: unknown) =>
+  const readChanges = (_partition: number, _epoch: number, { after }: ChangeFeedReadRequest, done: unknown) =>
     (done as (outcome: ChangesOutcome) => void)({
       type: 'found',
       entries: after?.seq === 0 ? [entry] : [],
@@ -38,7 +38,7 @@ it('the change feed keeps each response within the message size limit, and event
 });
 
 it('the change feed reports the log positions of healthy partitions even while another partition has no quorum', () => {
-  const readChanges = (partition: number, _epoch: number, _read: ChangesRead, done: unknown) => {
+  const readChanges = (partition: number, _epoch: number, _read: ChangeFeedReadRequest, done: unknown) => {
     const outcome: ChangesOutcome = { type: 'found', entries: [], through: { epoch: 1, seq: 1 } };
     if (partition === 1) (done as (outcome: ChangesOutcome) => void)(outcome);
   };

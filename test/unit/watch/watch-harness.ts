@@ -1,5 +1,8 @@
 /** A real {@link WatchHub} on scripted replication logs, with a manually stepped event loop. */
-import type { ChangesOutcome, ChangesRead } from '../../../core/protocol/messages/change-feed-message.js';
+import type {
+  ChangesOutcome,
+  ChangeFeedReadRequest,
+} from '../../../core/protocol/messages/change-feed-message.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../../node/ports.js';
@@ -28,7 +31,7 @@ export class WatchHarness {
     const primaries = [...this.ends.map(() => 'a'), 'b'];
     const local = {
       ring: () => ({ partitions: primaries.map((id) => ({ epoch: 1, primary: { id }, voters: [{ id }] })) }),
-      readChanges: (partition: number, _epoch: number, { after }: ChangesRead, done: unknown) =>
+      readChanges: (partition: number, _epoch: number, { after }: ChangeFeedReadRequest, done: unknown) =>
         (done as (outcome: ChangesOutcome) => void)(this.read(partition, after)),
       awaitCommit: (_partition: number, run: () => void) => this.waiting.push(run),
     } as unknown as LocalReplicas;

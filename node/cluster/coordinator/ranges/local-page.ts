@@ -10,7 +10,7 @@ import { keyspaceEnd } from '../../../../core/protocol/model/key-range.js';
 import type { NotApplied, ReadOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   resumePositionAfter,
-  truncateChunk,
+  truncateRangeChunk,
   type RangeRead,
   type RangeRequest,
   type RangeResponse,
@@ -155,7 +155,7 @@ export class LocalPageReader {
       if (rejection === null) count += counted;
       else refused.push({ partition, ...fieldsOf(rejection) });
     }
-    const part = truncateChunk({ ...merged, count }, limit, bytesMax, isReverse);
+    const part = truncateRangeChunk({ ...merged, count }, limit, bytesMax, isReverse);
     const isExpiryListing = wanted === 'values' && isInternalKey(toKeyString(start));
     const rows = isExpiryListing ? part.rows.map((row) => this.withTtl(row)) : part.rows;
     this.done({ ...part, rows, refused, ringVersion: this.local.ring()?.version ?? 0 });

@@ -5,7 +5,7 @@ import {
   type RangeChunk,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
-import { isInKeyOrder, type KeyedRow } from '../../../../core/replication/primary/range-merge.js';
+import { sortKeyedRows, type KeyedRow } from '../../../../core/replication/primary/range-merge.js';
 import { isRuleEnabled } from '../../../../core/safety-rules.js';
 
 export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;
@@ -22,7 +22,7 @@ export function mergeRangeResults(
   const next = boundaryOf(parts, isReverse);
   const [only] = parts;
   const isAlone = parts.length === 1 && only !== undefined;
-  const sorted = isAlone ? only.rows : isInKeyOrder(rowsUpTo(parts, next, isReverse), isReverse);
+  const sorted = isAlone ? only.rows : sortKeyedRows(rowsUpTo(parts, next, isReverse), isReverse);
   const rows = sorted.filter(isFirstOccurrence);
   const last = rows[limit - 1];
   if (rows.length <= limit || last === undefined) return { rows, next };

@@ -12,9 +12,9 @@
  */
 import { uidOf, type ApiObject } from '../api/api-objects.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
-import { asObject, isFields, limitDepth, type Fields } from './untrusted-fields.js';
+import { asObject, isJsonObject, limitDepth, type Fields } from './untrusted-fields.js';
 
-export interface SpecRecord {
+export interface SavedClusterSpec {
   /** The UID of the KvorumCluster that `spec` was read from. */
   uid: string;
   generation: number;
@@ -28,7 +28,13 @@ export interface SpecRecord {
   retained: Fields;
 }
 
-export const emptySpecRecord: SpecRecord = { uid: '', generation: 0, revision: 0, spec: {}, retained: {} };
+export const emptySavedSpec: SavedClusterSpec = {
+  uid: '',
+  generation: 0,
+  revision: 0,
+  spec: {},
+  retained: {},
+};
 
 /**
  * Optional spec fields that are never filled in from the saved spec, even if an outdated CRD may have removed
@@ -48,7 +54,10 @@ const neverRetained = new Set([
  * Returns the status marker that shows that a KvorumCluster was compared with its saved spec (`record`) under
  * the CRD schema revision `revision`.
  */
-export function schemaMarker(revision: number, record: SpecRecord): { schema: Record<string, boolean> } {
+export function schemaMarker(
+  revision: number,
+  record: SavedClusterSpec,
+): { schema: Record<string, boolean> } {
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
 }
 
@@ -61,7 +70,7 @@ function statusOf(object: ApiObject): Fields {
 }
 
 /** Returns the values in the saved spec that an outdated CRD may have removed from `object`, by path. */
-function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number): Fields {
+function possiblyPruned(record: SavedClusterSpec, object: ApiObject, revision: number): Fields {
   const { schema, observedGeneration } = statusOf(object);
   if (hasSchemaMarker(object, revision) || hasSchemaMarker(object, record.revision))
     return asObject(schema).pruned === true ? record.retained : {};
@@ -75,9 +84,13 @@ function possiblyPruned(record: SpecRecord, object: ApiObject, revision: number)
  *
  * @param revision - The CRD schema revision of this operator.
  */
-export function updateSpecRecord(previous: SpecRecord, object: ApiObject, revision: number): SpecRecord {
+export function updateSavedSpec(
+  previous: SavedClusterSpec,
+  object: ApiObject,
+  revision: number,
+): SavedClusterSpec {
   const spec = specOf(object);
-  const record = previous.uid === uidOf(object) ? previous : emptySpecRecord;
+  const record = previous.uid === uidOf(object) ? previous : emptySavedSpec;
   const retained = Object.fromEntries(
     Object.entries(possiblyPruned(record, object, revision)).filter(([path]) => isMissing(spec, path)),
   );
@@ -90,7 +103,7 @@ export function updateSpecRecord(previous: SpecRecord, object: ApiObject, revisi
  * Returns the spec of `object`, with the fields that an outdated CRD removed filled in from `record`.
  * `record` must already have been updated with `object`.
  */
-export function effectiveSpec(record: SpecRecord, object: ApiObject): Fields {
+export function effectiveSpec(record: SavedClusterSpec, object: ApiObject): Fields {
   // Prefer the recorded copy of an unchanged spec: an older CRD also adds its own defaults.
   const isUnchanged = record.uid === uidOf(object) && record.generation === object.metadata?.generation;
   const spec = { ...(isUnchanged ? record.spec : specOf(object)) };
@@ -131,23 +144,23 @@ function isMissing(spec: Fields, path: string): boolean {
   if (neverRetained.has(path) || !/^[a-zA-Z]\w*(\.\w+)?$/.test(path)) return false;
   const [name = '', member] = path.split('.');
   const parent = member === undefined ? spec : spec[name];
-  if (!isFields(parent)) return false;
+  if (!isJsonObject(parent)) return false;
   const value = parent[member ?? name];
   // Pruning leaves an empty target if the CRD does not define its kind.
   return value === undefined || (path === 'backup.target' && Object.keys(asObject(value)).length === 0);
 }
 
-/** Parses the saved copy of a spec. Returns an empty `SpecRecord` if the text is malformed. */
-export function parseSpecRecord(text: string): SpecRecord {
+/** Parses the saved copy of a spec. Returns an empty `SavedClusterSpec` if the text is malformed. */
+export function parseSavedSpec(text: string): SavedClusterSpec {
   let fields: Fields;
   try {
     fields = asObject(limitDepth(JSON.parse(text), 34));
   } catch {
-    return emptySpecRecord;
+    return emptySavedSpec;
   }
   const { uid, generation, revision, spec, retained } = fields;
   if (typeof uid !== 'string' || typeof generation !== 'number' || typeof revision !== 'number')
-    return emptySpecRecord;
-  if (!isFields(spec) || !isFields(retained)) return emptySpecRecord;
+    return emptySavedSpec;
+  if (!isJsonObject(spec) || !isJsonObject(retained)) return emptySavedSpec;
   return { uid, generation, revision, spec, retained };
 }

@@ -1,12 +1,12 @@
 /** The response schemas of export and import. */
-import { count, nextAfter, object, text, valueForms, version } from './schema-builders.js';
+import { count, nextAfterSchema, object, text, valueFieldSchemas, version } from './schema-builders.js';
 
 const keyList = { type: 'array', items: text };
 
 const exportRow = object(
   {
     key: text,
-    ...valueForms,
+    ...valueFieldSchemas,
     contentType: text,
     version,
     ttl: { type: 'number', description: 'The remaining TTL in seconds.' },
@@ -39,12 +39,12 @@ const optionalImportFields = {
   },
 };
 
-export const transferSchemas = {
+export const exportImportSchemas = {
   ExportPage: object(
     {
       keys: { type: 'array', items: exportRow },
       omitted: { ...count, description: 'The number of keys on this page that have no row.' },
-      nextAfter,
+      nextAfter: nextAfterSchema,
     },
     ['nextAfter'],
   ),

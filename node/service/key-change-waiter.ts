@@ -25,7 +25,7 @@ export interface WaitRequest<Result> {
   done(result: WaitResult<Result>): void;
 }
 
-export class KeyWait<Result extends object> implements WatchSink {
+export class KeyChangeWaiter<Result extends object> implements WatchSink {
   private readonly startedAt: number;
   private attemptedAt = 0;
   /** The result of the latest attempt; null while an attempt is in progress. */

@@ -30,7 +30,7 @@ const serverAuth = identifier('2b06010505070301');
 const isTrue = Buffer.of(0x01, 0x01, 0xff);
 
 /** Returns a certificate in PEM format, signed with `issuerPrivateKey`. */
-export function writeCertificate(contents: CertificateContents, issuerPrivateKey: KeyObject): string {
+export function encodeCertificate(contents: CertificateContents, issuerPrivateKey: KeyObject): string {
   const { subject, issuer, publicKey, issuerKey, from, to, names } = contents;
   const version = der(0xa0, der(0x02, Buffer.of(2)));
   const serial = randomBytes(16);

@@ -8,7 +8,7 @@ import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError, type ErrorCode } from '../../../core/errors.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { thresholds } from '../../../core/thresholds.js';
-import { quoted } from '../json-validation.js';
+import { quoteFieldName } from '../json-validation.js';
 import { ifAbsent, permissionsOfWrite, type Write } from '../write.js';
 import { DeferredRows } from './deferred-rows.js';
 import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
@@ -75,7 +75,7 @@ const windowRowsMax = 1_000;
 const unthrottledRows = 4_000;
 const trailerFields = ['end', 'rows', 'omitted'];
 
-export class ImportFile {
+export class FileImporter {
   private readonly writer: RowWriter;
   private readonly deferred = new DeferredRows();
   /** The validated rows of the current chunk. They are kept as text, which needs far less memory. */
@@ -173,7 +173,7 @@ export class ImportFile {
 
   private acceptTrailer(fields: Record<string, unknown>): void {
     const unknown = Object.keys(fields).find((name) => !trailerFields.includes(name));
-    if (unknown !== undefined) throw this.invalidLine(`unknown field ${quoted(unknown)}`);
+    if (unknown !== undefined) throw this.invalidLine(`unknown field ${quoteFieldName(unknown)}`);
     const { end, rows } = fields;
     if (end !== true || typeof rows !== 'number')
       throw this.invalidLine('a trailer needs "end":true and "rows"');
@@ -277,7 +277,7 @@ export class ImportFile {
     // An owner with an expiry time can legitimately be gone.
     const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
     if (missing !== undefined && onConflict === null && !reportsMissingOwners) {
-      const key = quoted(decodeKey(missing.write.key));
+      const key = quoteFieldName(decodeKey(missing.write.key));
       const problem = `the owner of ${key} does not exist, or is itself a dependent key, or the key has dependents`;
       throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);
     }

@@ -22,7 +22,7 @@ const startTimeoutMs = 5_000;
  */
 const lazyWaitMsMin = 5_000;
 
-export class ChangePoll implements WatchSink {
+export class LongPollWatch implements WatchSink {
   private readonly watch: Watch;
   private readonly cancelTimer: () => void;
   private readonly collected: Change[] = [];
