@@ -17,7 +17,7 @@ const { encode } = await part('core/protocol/wire/wire.js');
 const { encodeRing } = await part('core/protocol/wire/ring-codec.js');
 const { dial } = await part('platform/stream/transport.js');
 const { preamble } = await part('platform/stream/frame-parser.js');
-const { KeyFile } = await part('platform/stream/key-file.js');
+const { FileBackedClusterKeys } = await part('platform/stream/key-file.js');
 
 const [clusterId, url, ...ports] = process.argv.slice(2);
 const ring = await (await fetch(`${url}/v1/ring`)).json();
@@ -53,7 +53,7 @@ const attacksOn = (storeId) => [
 
 const { KVORUM_CLUSTER_KEY_FILE: keyFile } = process.env;
 const guessed = { identity: 'guessed', secret: Buffer.alloc(32, 7) };
-const keys = keyFile === undefined ? [null, guessed] : [new KeyFile(keyFile).all[0]];
+const keys = keyFile === undefined ? [null, guessed] : [new FileBackedClusterKeys(keyFile).all[0]];
 let attempts = 0;
 let receivedBytes = 0;
 for (const [index, address] of ports.entries()) {

@@ -8,7 +8,7 @@ import { expiringKeyBytesMax } from '../../../dist/core/protocol/model/expiry.js
 import { claimSecondsMax, delaySecondsMax } from '../../../dist/core/protocol/model/queue.js';
 import { transactionItemsMax } from '../../../dist/core/protocol/model/transaction.js';
 import { workerSettings } from '../../../dist/node/config.js';
-import { rowsMax } from '../../../dist/node/rest/routes/range-request.js';
+import { maxRowsPerPage } from '../../../dist/node/rest/routes/range-request.js';
 import { defaultHttpLimits } from '../../../dist/node/rest/server/limits.js';
 import { batchBytesMax, batchItemsMax } from '../../../dist/node/service/operations/batch.js';
 import { pageBytesMax } from '../../../dist/node/service/operations/list.js';
@@ -83,7 +83,7 @@ export function limitsReference(root, crds) {
     ['Value size', ...configurable('maxValueBytes', size)],
     ['Batch', `${count(batchItemsMax)} operations, ${size(batchBytesMax)}`, ''],
     ['Transaction', `${count(transactionItemsMax)} items each in \`if\`, \`do\` and \`read\``, ''],
-    ['Page of a listing', `${count(rowsMax)} keys, ${size(pageBytesMax)}`, ''],
+    ['Page of a listing', `${count(maxRowsPerPage)} keys, ${size(pageBytesMax)}`, ''],
     ['TTL', days(ttlSecondsMax), ''],
     ['Job claim', days(claimSecondsMax), ''],
     ['Job delay', days(delaySecondsMax), ''],
