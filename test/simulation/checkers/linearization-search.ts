@@ -41,7 +41,7 @@ export function checkBySearch(
   const lostByKey = byKey(lost);
   for (const [key, calls] of byKey(history)) {
     const merged = mergeAttempts(calls).calls;
-    const names = namesOf([...(lostByKey.get(key) ?? []), ...merged]);
+    const names = withLostNames(namesOf(merged), namesOf(lostByKey.get(key) ?? []));
     const relevant = merged.filter((call) => isLinearizable(call));
     // Unobserved writes with an unknown outcome are rarely needed, so search without them first.
     let found = search(stepsOf(relevant, names, false), stepsMax);
@@ -62,6 +62,19 @@ function namesOf(calls: readonly HistoryCall[]): Map<string, string> {
     } else if (call.kind === 'read' && call.result.type === 'found') {
       names.set(formatVersion(call.result.version), call.result.value);
     }
+  }
+  return names;
+}
+
+/**
+ * Adds the versions that lost calls have seen. A retry can apply a lost write again, with the same value and
+ * a new version. The lost version then gets a name that matches no state.
+ */
+function withLostNames(kept: Map<string, string>, lost: Map<string, string>): Map<string, string> {
+  const keptValues = new Set(kept.values());
+  const names = new Map(kept);
+  for (const [version, value] of lost) {
+    if (!kept.has(version)) names.set(version, keptValues.has(value) ? `${value} (lost)` : value);
   }
   return names;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { Finding, HistoryCall } from '../../simulation/checkers/history.js';
-import { checkBySearch } from '../../simulation/checkers/linearization-search.js';
+import { checkBySearch, searchStepsMax } from '../../simulation/checkers/linearization-search.js';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
 import { at, history, lost, put, read, relaxed, remove } from './calls.js';
 
@@ -180,5 +180,22 @@ describe('the linearizability checkers', () => {
   it('report a violation when the search exceeds its step limit', () => {
     const calls = history(first(), read(2, 3, ['a', at(1)]), read(4, 5, ['a', at(1)]));
     expect(checkBySearch(calls, 1)).toMatch(/found in 1 steps/);
+  });
+});
+
+describe('a write that was lost in a rollback and applied again by a retry', () => {
+  const lostCalls = history(put(0, 1, 'a', at(9), { created: true }));
+  const retry = () => put(2, 3, 'a', at(1), { created: true });
+  const ifMatchLost = (result: Parameters<typeof put>[3]) =>
+    put(4, 5, 'b', result, { precondition: { type: 'ifMatch', versions: [at(9)] } });
+
+  it('allows a precondition on the lost version to fail', () => {
+    const calls = history(retry(), ifMatchLost({ type: 'preconditionFailed', current: at(1) }));
+    expect(checkBySearch(calls, searchStepsMax, lostCalls)).toBeUndefined();
+  });
+
+  it('does not allow a precondition on the lost version to succeed', () => {
+    const calls = history(retry(), ifMatchLost(at(2)));
+    expect(checkBySearch(calls, searchStepsMax, lostCalls)).toMatch(/not linearizable/);
   });
 });
