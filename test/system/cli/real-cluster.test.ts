@@ -210,6 +210,8 @@ describe('kvorum', () => {
     await changes(1);
     expect(readFileSync(path.join(kept, 'a'), 'utf8')).toBe('1');
     await store.put('kept/b/c', '2');
+    // Changes in different partitions may be delivered in either order.
+    await changes(2);
     await store.delete('kept/a');
     expect(await changes(3)).toEqual(['synced ', 'put kept/b/c', 'delete kept/a']);
     expect(readdirSync(kept, { recursive: true }).sort()).toEqual(['.kvorum-watch', 'b', 'b/c']);
@@ -378,7 +380,7 @@ describe('kvorum', () => {
   it('reports the impact of a worker failure and suggests the next command', async () => {
     interface StatusOutput {
       workers: { id: string }[];
-      findings: { next: string }[];
+      findings: { nextStep: string }[];
     }
     const runJson = async (...args: string[]) => {
       const { code, stdout } = await run([...args, '-o', 'json']);
@@ -391,7 +393,7 @@ describe('kvorum', () => {
     });
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
-    const log = [{ next: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
+    const log = [{ nextStep: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
     await eventually('the data loss is reported', async () => {
       const [status, explained] = await Promise.all([runJson('status'), runJson('explain', 'key')]);
       return status.findings.length > 0 && explained.findings.length > 0 ? true : undefined;
