@@ -166,7 +166,7 @@ describe('every entry point', () => {
     const nowhere = run(program, [...given, '--host', 'no.such.host.invalid']);
     expect(nowhere.status).toBe(2);
     const output = nowhere.stdout + nowhere.stderr;
-    expect(output.match(/--host no\.such\.host\.invalid is no address of this machine/g)).toHaveLength(1);
+    expect(output.match(/--host no\.such\.host\.invalid is not an address of this host/g)).toHaveLength(1);
     expect(output).not.toContain('    at ');
     writeFileSync(path.join(directory, 'file'), '');
     const inTheWay = run(program, [...options, '--data-dir', path.join(directory, 'file')]);
@@ -181,13 +181,13 @@ describe('every entry point', () => {
       expect(help.stdout).toContain('--replacement-delay <TIME>');
       const wrong = run(program, ['--heartbeat-interval', '2s'], { KVORUM_READ_LEASE_DURATION: 'long' });
       expect(wrong.status).toBe(2);
-      expect(wrong.stderr).toContain(`KVORUM_READ_LEASE_DURATION must be a time`);
+      expect(wrong.stderr).toContain(`KVORUM_READ_LEASE_DURATION must be a duration`);
       expect(run(program, ['--heartbeat-interval', '2s', '--data-dir', directory]).stderr).toContain(
         'heartbeatTimeoutMs must be at least twice heartbeatIntervalMs',
       );
       expect(run(program, ['--nonsense']).stderr).toContain(`unknown option '--nonsense'`);
     }
-    expect(run('node/main.js', []).stderr).toContain('--id must be given');
+    expect(run('node/main.js', []).stderr).toContain('--id is required');
     expect(run('operator/main.js', []).stderr).toContain('--workers must list at least one worker');
     expect(run('cli/local/main.js', ['--partitions', '100']).stderr).toContain('must be a power of two');
   });

@@ -62,7 +62,7 @@ class Program {
 }
 
 function example(name: string, ...args: string[]): Program {
-  return new Program([process.execPath, path.join(root, 'dist/examples', `${name}.js`), ...args]);
+  return new Program([process.execPath, path.join(root, 'dist/client/examples', `${name}.js`), ...args]);
 }
 
 /** Starts two instances of an example web server, and returns their URLs once they are ready. */
@@ -70,7 +70,7 @@ async function servers(name: string): Promise<string[]> {
   const first = await freePorts(2);
   return Promise.all(
     [first, first + 1].map(async (port) => {
-      const file = path.join(root, 'dist/examples', `${name}.js`);
+      const file = path.join(root, 'dist/client/examples', `${name}.js`);
       await new Program([process.execPath, file], { PORT: String(port) }).waitForOutput('ready');
       return `http://127.0.0.1:${port}`;
     }),

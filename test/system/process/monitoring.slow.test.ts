@@ -168,13 +168,13 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
       signal([first], 'SIGSTOP');
       const down = await prometheus.fires('KvorumWorkerDown');
       expect(down.labels).toMatchObject({ worker: 'worker-2', cluster: 'kvorum', severity: 'warning' });
-      expect(down.annotations.summary).toBe('Worker worker-2 of local/kvorum is down');
+      expect(down.annotations.summary).toBe('Worker worker-2 in local/kvorum is down');
       await prometheus.fires('KvorumUnderReplicated');
       await prometheus.fires('KvorumNotScraped');
       expect((await prometheus.firing()).map(({ name }) => name)).not.toContain('KvorumQuorumLost');
       signal([second], 'SIGSTOP');
       const lost = await prometheus.fires('KvorumQuorumLost');
-      expect(lost.annotations.description).toMatch(/^[1-9]\d* partitions have too few of their workers/);
+      expect(lost.annotations.description).toMatch(/^[1-9]\d* partitions cannot be read or written/);
     } finally {
       signal([first, second], 'SIGCONT');
     }
@@ -208,7 +208,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     try {
       const slow = await prometheus.fires('KvorumHighWriteLatency');
       expect(slow.annotations.description).toMatch(
-        /^One write in a hundred takes longer than [5-9]\d\dms|[1-9]/,
+        /^The p99 time until a write is durable on a quorum is ([5-9]\d\d(\.\d+)?ms|[1-9][\d.]*s)/,
       );
     } finally {
       over = true;
@@ -222,7 +222,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     disks.fill('worker-1', diskBytes * 0.1);
     const full = await prometheus.fires('KvorumDiskNearlyFull');
     expect(full.labels).toMatchObject({ instance: 'worker-1', component: 'worker' });
-    expect(full.annotations.description).toMatch(/^(\d|1[0-4])(\.\d+)?% of it is left/);
+    expect(full.annotations.description).toMatch(/^(\d|1[0-4])(\.\d+)?% of the disk is free/);
     disks.freeSpace('worker-1');
     await prometheus.clears('KvorumDiskNearlyFull');
   });
