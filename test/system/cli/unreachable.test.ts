@@ -86,8 +86,8 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
 describe('Ctrl-C', () => {
   it.each([
     { name: 'get', message: '' },
-    { name: 'put', message: 'the write may or may not have been applied' },
-    { name: 'rm', message: 'the write may or may not have been applied' },
+    { name: 'put', message: 'the write may have been applied' },
+    { name: 'rm', message: 'the write may have been applied' },
   ] as const)('terminates $name with exit status 130', async ({ name, message }) => {
     const { url, requests } = await hostile('is silent');
     const { code, stderr } = await kvorum([...commands[name].words, '--endpoint', url], {
