@@ -284,15 +284,15 @@ export interface Restorer {
 
 /** Handles the controller's commands to write this worker's share of a full backup or of the log archive. */
 export interface BackupHandlers {
-  handleCommand(controller: string, handleCommand: BackupCommand): void;
+  handleCommand(controller: string, command: BackupCommand): void;
   /** Handles a log archive command. */
-  handleLogCommand(controller: string, handleCommand: LogArchiveCommand): void;
+  handleLogCommand(controller: string, command: LogArchiveCommand): void;
   controllerDisconnected(controller: string): void;
 }
 
 /** Restores keys from a backup into the running cluster. */
 export interface KeyRestoreHandler {
-  handleCommand(controller: string, handleCommand: KeyRestoreCommand): void;
+  handleCommand(controller: string, command: KeyRestoreCommand): void;
   controllerDisconnected(controller: string): void;
 }
 

@@ -102,9 +102,9 @@ export class BackupCatalog {
   /** Selects a recovery point and checks its metadata. Data files are not read. */
   private async select(requested: RecoveryTarget): Promise<RecoveryPointRef> {
     const scope = this.scope(requested);
-    const logRangeCache = choose.needsLogArchive(requested) ? await this.listLogRanges(scope.timelines) : [];
+    const logRanges = choose.needsLogArchive(requested) ? await this.listLogRanges(scope.timelines) : [];
     const point = this.unwrapSelection(
-      choose.selectRecoveryPoint(scope, logRangeCache, requested, formatTimestamp),
+      choose.selectRecoveryPoint(scope, logRanges, requested, formatTimestamp),
     );
     await this.loadRestorePoints(point);
     return point;
@@ -268,15 +268,15 @@ export class BackupCatalog {
       // The user is probably undoing a recent change, so do not suggest a later point that may include that
       // change.
       if (requested.isPrefixRestore === true && requested.at === undefined) return best;
-      const restorePointCache = this.listTimelineRestorePoints(backup).filter(
+      const restorePoints = this.listTimelineRestorePoints(backup).filter(
         ({ wallMs }) => wallMs > baseMs && wallMs <= limitMs,
       );
       // Each restore point depends on the earlier ones, so the intact ones form a prefix of the list.
-      for (let [low, high] = [0, restorePointCache.length - 1]; low <= high;) {
+      for (let [low, high] = [0, restorePoints.length - 1]; low <= high;) {
         const middle = Math.ceil((low + high) / 2);
         const found = await this.selectIfIntact({
           ...request,
-          at: restorePointCache[middle]?.wallMs ?? baseMs,
+          at: restorePoints[middle]?.wallMs ?? baseMs,
         });
         if (found === null) high = middle - 1;
         else [best, low] = [found, middle + 1];

@@ -80,9 +80,9 @@ export class BackupReader {
   async partition(partition: number, laterLog?: LogAfterBackup): Promise<RestoredPartition> {
     const position = this.manifest.partitions.find((found) => found.partition === partition);
     if (position === undefined) throw new CorruptBackupError(`Partition ${partition} is not in this backup.`);
-    const downloadDirectory = this.partitionFiles(partition);
-    const rowFiles = downloadDirectory.filter(({ kind }) => kind === 'partition');
-    const tails = downloadDirectory.filter(({ kind }) => kind === 'tail');
+    const files = this.partitionFiles(partition);
+    const rowFiles = files.filter(({ kind }) => kind === 'partition');
+    const tails = files.filter(({ kind }) => kind === 'tail');
     const onClose = () => rowFiles.forEach((file) => this.files.release(file));
     const [rows, changes] = [await this.open(rowFiles), await this.open(tails)];
     if (laterLog === undefined) return new RestoredPartition(position, rows, changes, onClose);

@@ -206,7 +206,7 @@ export class LogStore implements Log {
 
   /** Commits a batch on the main thread, or passes it to the writer thread. */
   private commit(batch: LogBatch): void {
-    const onWriterReply = this.runOrFail(() => {
+    const committed = this.runOrFail(() => {
       const { results, rows } = this.file.stage(batch.commands);
       if (isEmpty(rows)) return { results, outcome: this.file.write(rows), ms: null };
       const inline = this.commitStrategy.shouldCommitInline(batch) ? this.writeInline(results, rows) : null;
@@ -215,8 +215,8 @@ export class LogStore implements Log {
       this.writer.post({ type: 'commit', rows });
       return null;
     });
-    if (onWriterReply === null) return;
-    const { results, outcome, ms } = onWriterReply;
+    if (committed === null) return;
+    const { results, outcome, ms } = committed;
     this.settle(batch, results, outcome, ms);
   }
 

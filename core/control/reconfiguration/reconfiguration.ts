@@ -246,13 +246,13 @@ export class Reconfiguration {
    * replacement keeps waiting for its intended leader as long as that worker is up.
    */
   private isLate(item: PartitionReconfiguration, now: number): boolean {
-    const { quorumAt, task, base, responded: handleResponse } = item;
+    const { quorumAt, task, base, responded } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
       return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
     return (
-      !planned || desired === undefined || handleResponse.has(desired.id) || !this.dependencies.isUp(desired)
+      !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired)
     );
   }
 

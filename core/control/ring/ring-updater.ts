@@ -433,7 +433,7 @@ export class RingUpdater {
 
 /** Interface through which `RingUpdater` reads and updates the metadata that is persisted with the ring. */
 interface RingMetadataProvider {
-  inherit(buildMetadata: RingMetadata | null): void;
+  inherit(metadata: RingMetadata | null): void;
   buildMetadata(record: RingRecord): RingMetadata;
   /**
    * Starts a new cluster incarnation, when the ring is created or recovered. `homes` lists the other

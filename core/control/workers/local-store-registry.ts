@@ -55,13 +55,13 @@ export class LocalStoreRegistry {
   ) {}
 
   /** Merges persisted ring metadata, which is treated as if the workers had reported it. */
-  inherit(buildMetadata: RingMetadata | null): void {
-    this.life = buildMetadata?.life ?? this.life;
-    this.epochsAbove = buildMetadata?.epochsAbove ?? this.epochsAbove;
-    this.knowsHomes ||= buildMetadata !== null;
-    for (const loss of buildMetadata?.losses ?? []) this.losses.set(loss.partition, loss);
-    for (const home of buildMetadata?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
-    for (const store of buildMetadata?.stores ?? []) {
+  inherit(metadata: RingMetadata | null): void {
+    this.life = metadata?.life ?? this.life;
+    this.epochsAbove = metadata?.epochsAbove ?? this.epochsAbove;
+    this.knowsHomes ||= metadata !== null;
+    for (const loss of metadata?.losses ?? []) this.losses.set(loss.partition, loss);
+    for (const home of metadata?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
+    for (const store of metadata?.stores ?? []) {
       const known = this.find(store.id, store.storeId);
       if (known === undefined || isNewer(store, known)) this.remember(store);
     }
@@ -84,10 +84,10 @@ export class LocalStoreRegistry {
     if (isNewHome || this.life === '') this.life = `${this.controller}-${version}`;
     const stores = this.stores.map((store) => ({ ...store }));
     const { life, epochsAbove } = this;
-    const buildMetadata = { life, epochsAbove, homes: [...this.homes], stores };
+    const metadata = { life, epochsAbove, homes: [...this.homes], stores };
     return this.hasLoss
-      ? { ...buildMetadata, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) }
-      : buildMetadata;
+      ? { ...metadata, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) }
+      : metadata;
   }
 
   /**

@@ -130,9 +130,9 @@ export class LogBlockAllocator {
   }
 
   locate(record: number): RecordLocation {
-    const registerRecord = this.records.get(record);
-    assert(registerRecord !== undefined, 'a live entry must be in a retained record', { record });
-    return { record, slots: registerRecord.slots };
+    const location = this.records.get(record);
+    assert(location !== undefined, 'a live entry must be in a retained record', { record });
+    return { record, slots: location.slots };
   }
 
   /**
