@@ -81,6 +81,7 @@ export default defineConfig(
   {
     // The backup library loads SQLite, which would slow down every command and is not in the CLI package.
     files: ['cli/**/*.ts'],
+    ignores: ['cli/local/**'],
     rules: {
       '@typescript-eslint/no-restricted-imports': [
         'error',

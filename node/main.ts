@@ -123,11 +123,9 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
   registerProcessMetrics(metrics, logCounts);
   const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
-  const { tracesEndpoint: endpoint, traceSampleRatio: ratio } = values;
-  const tracer = await startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
-  const store = await openStore(configuration, runId, endOfTick, (partition) =>
-    worker.foundCorruption(partition),
-  );
+  const tracer = await startWorkerTracer();
+  const onCorruption = (partition: number | null): void => worker.foundCorruption(partition);
+  const store = await openStore(configuration, runId, endOfTick, onCorruption);
   const { storeId, bootCount } = store.recovered;
   const streamMetrics = new StreamMetrics(metrics);
   const streams = {
@@ -141,6 +139,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     seen: (peer: string, storeId?: string) => worker.recordedBoot(peer, storeId),
   };
   const restorer = createRestorer(configuration, { clock, store, logger, end: () => worker.end() });
+  const tablePath = store.paths.table;
   const peers: TcpPeers = new TcpPeers(streams, () => inbox);
   const controllers: TcpControllers = new TcpControllers(logger, () => inbox);
   const worker: Worker = new Worker({
@@ -159,13 +158,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
     access: policyFile,
     rejectedConfiguration: rejected.kinds,
     restorer,
-    backups: createBackupHandlers({
-      id,
-      logger,
-      tablePath: store.paths.table,
-      controllers,
-      worker: () => worker,
-    }),
+    backups: createBackupHandlers({ id, logger, tablePath, controllers, worker: () => worker }),
     keyRestores: createKeyRestoreSupervisor(configuration, controllers, () => gateway),
     checksum,
     defer: endOfTick.defer,
@@ -189,6 +182,11 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const inbox: PeerMessageDispatcher = new PeerMessageDispatcher(worker, gateway, () => ticker.wake());
   const components = { runId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
   await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
+}
+
+function startWorkerTracer(): Promise<Tracer | null> {
+  const { tracesEndpoint: endpoint, traceSampleRatio: ratio } = values;
+  return startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
 }
 
 function createTicker(worker: Worker, gateway: Gateway): Ticker {
@@ -234,6 +232,7 @@ async function serve(
   });
   worker.onBeforeCut(() => gateway.checkpointClocks());
   const latency = new LatencyHistory();
+  const { dataDir } = configuration;
   const sources = {
     id,
     worker,
@@ -245,13 +244,7 @@ async function serve(
     keys,
     reconfigurations,
     now: () => clock.now(),
-    activity: {
-      worker: id,
-      bootId: runId,
-      directory: configuration.dataDir,
-      latency,
-      wall: () => clock.wall(),
-    },
+    activity: { worker: id, bootId: runId, directory: dataDir, latency, wall: () => clock.wall() },
   };
   registerWorkerMetrics(metrics, { ...sources, peers });
   registerStorageMetrics(metrics, store);
@@ -277,11 +270,8 @@ async function serve(
   const peerPort = await listener.listen({ host, port: values.peerPort });
   const port = await listenOn(api.server, host, values.port);
   if (values.opsPort > 0) {
-    await listenOn(
-      createOpsServer({ probes: createWorkerProbes(sources), metrics }, api.faults),
-      host,
-      values.opsPort,
-    );
+    const opsServer = createOpsServer({ probes: createWorkerProbes(sources), metrics }, api.faults);
+    await listenOn(opsServer, host, values.opsPort);
   }
   worker.start();
   ticker.start();

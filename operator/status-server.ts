@@ -3,8 +3,7 @@
  * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
 import { createServer, type Server } from 'node:http';
-import express from 'express';
-import type { Express } from 'express';
+import express, { type Express } from 'express';
 import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';

@@ -65,15 +65,8 @@ export function planProcesses(
     nodeOptions: [],
     program: path.join('operator', 'main.js'),
     arguments: [
-      ...[
-        '--data-dir',
-        data.processDirectory('controller'),
-        '--port',
-        String(port),
-        '--workers',
-        list.join(','),
-      ],
-      ...['--partitions', String(partitions)],
+      ...['--data-dir', data.processDirectory('controller'), '--port', String(port)],
+      ...['--workers', list.join(','), '--partitions', String(partitions)],
       ...(effectiveTlsMode(values) === 'required' ? ['--client-tls'] : []),
       ...(acceptDataLoss === '' ? [] : ['--accept-data-loss', acceptDataLoss]),
       ...(data.restore === '' ? [] : ['--restore', data.restore]),
@@ -87,12 +80,7 @@ export function planProcesses(
   const planned = names.map((name, index): PlannedProcess => {
     const ports = ['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))];
     const own = [
-      '--id',
-      name,
-      '--data-dir',
-      data.processDirectory(name),
-      '--read-mode',
-      readMode,
+      ...['--id', name, '--data-dir', data.processDirectory(name), '--read-mode', readMode],
       ...securityArguments(values, certificate),
     ];
     own.push('--status-page-url', `${httpUrl(connectHost, port)}/`);

@@ -1,8 +1,7 @@
 /** Durable session store for `express-session`. Sessions expire 30 minutes after their last use. */
 import { connect, ConflictError, json, renew } from '@kvorum/client';
 import express from 'express';
-import session from 'express-session';
-import type { SessionData } from 'express-session';
+import session, { type SessionData } from 'express-session';
 
 declare module 'express-session' {
   interface SessionData {

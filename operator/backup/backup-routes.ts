@@ -4,8 +4,7 @@
  * that directory (`platform/access/write-access-challenge.ts`).
  */
 import path from 'node:path';
-import express from 'express';
-import type { Express } from 'express';
+import express, { type Express } from 'express';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../core/backup/backup-machine.js';
 import {

@@ -26,8 +26,9 @@ import {
   hasSchemaMarker,
   parseSavedSpec,
   type SavedClusterSpec,
+  schemaMarker,
+  updateSavedSpec,
 } from './objects/saved-spec.js';
-import { schemaMarker, updateSavedSpec } from './objects/saved-spec.js';
 import { veleroExcludeLabels } from './objects/velero.js';
 import { patchStatus } from './patch-status.js';
 

@@ -1,6 +1,5 @@
 /** Read-only HTTP routes of the status page: its static files and the event stream that updates it. */
-import express from 'express';
-import type { Response, Router } from 'express';
+import express, { type Response, type Router } from 'express';
 import { uiSecurityHeaders, serveStaticAssets } from '../../platform/http/static-routes.js';
 import type { SseClients } from './sse-clients.js';
 

@@ -251,9 +251,7 @@ export class Reconfiguration {
       return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
-    return (
-      !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired)
-    );
+    return !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired);
   }
 
   private choose(

@@ -183,15 +183,10 @@ function perform(
     case 'increment': {
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
-      const change = {
-        ...put,
-        contentType: current?.contentType ?? contentType,
-        value: keyStringToBytes(String(number)),
-      };
-      return {
-        changes: [change, ...preserveExpiry(key, current, state.of(expiryRecordKey(key)), evaluation)],
-        number,
-      };
+      const digits = keyStringToBytes(String(number));
+      const change = { ...put, contentType: current?.contentType ?? contentType, value: digits };
+      const expiryChanges = preserveExpiry(key, current, state.of(expiryRecordKey(key)), evaluation);
+      return { changes: [change, ...expiryChanges], number };
     }
     case 'limit':
       return { changes: limit(operation, state, evaluation) };

@@ -129,7 +129,7 @@ export class HistoryService {
     }
     const { id, local, rpc, clock } = this.options;
     const request = { ...pending.query, partition, epoch };
-    const onResponse = (response: HistoryResponse | null) => {
+    const onResponse = (response: HistoryResponse | null): void => {
       if (response?.state === 'found') return this.finish(pending, { type: 'found', ...response });
       if (response?.state === 'gone') round.gone += 1;
       else pending.detail = response?.detail ?? `${worker} did not respond in time`;

@@ -2,8 +2,7 @@
  * Express application for all routes outside the data fast path: cluster status, probes, metrics, the OpenAPI
  * specification, imports and the data browser.
  */
-import express from 'express';
-import type { Express, Request, Response } from 'express';
+import express, { type Express, type Request, type Response } from 'express';
 import { KvorumError } from '../../../core/errors.js';
 import type { OriginGuard } from '../../../platform/http/origin-guard.js';
 import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';

@@ -11,8 +11,16 @@ import { misbehavingClients } from './misbehaving-clients.js';
 import { kubectlKvorum } from './command-line.js';
 import { enableSecurity } from './enable-security.js';
 import { keyRotation, unauthenticatedPeers } from './cluster-key.js';
-import { brokenUpgrade, controlPlaneDown, earlierRelease, expandVolumes } from './planned-changes.js';
-import { paused, rollback, scale, upgrade } from './planned-changes.js';
+import {
+  brokenUpgrade,
+  controlPlaneDown,
+  earlierRelease,
+  expandVolumes,
+  paused,
+  rollback,
+  scale,
+  upgrade,
+} from './planned-changes.js';
 import { disasterRecovery } from './disaster-recovery.js';
 import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';

@@ -7,13 +7,23 @@ import {
   applyCrd,
   customResources,
   type CustomResource,
+  revisionAnnotation,
+  crdRevision,
 } from '../../../operator/kubernetes/custom-resource-definition.js';
-import { revisionAnnotation, crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { definitionCollection, schemaOf } from '../../support/fake-api/fake-pruning.js';
 import { MemoryTransport } from '../../support/fake-api/memory-transport.js';
 import { definitions, type ModelCluster } from './model-cluster.js';
-import { conditionOf, create, grantAccess, killOperators, kvorumApi } from './secured-model.js';
-import { newModel, policyOf, stored, until } from './secured-model.js';
+import {
+  conditionOf,
+  create,
+  grantAccess,
+  killOperators,
+  kvorumApi,
+  newModel,
+  policyOf,
+  stored,
+  until,
+} from './secured-model.js';
 
 jest.setTimeout(120_000);
 

@@ -10,8 +10,17 @@ import { buildCluster } from '../../support/cluster-builder.js';
 import { failure } from '../../support/fake-api/fake-objects.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import type { ModelCluster } from './model-cluster.js';
-import { conditionOf, create, grantAccess, killOperators } from './secured-model.js';
-import { newModel, policyOf, stored, until, workerLabels } from './secured-model.js';
+import {
+  conditionOf,
+  create,
+  grantAccess,
+  killOperators,
+  newModel,
+  policyOf,
+  stored,
+  until,
+  workerLabels,
+} from './secured-model.js';
 
 jest.setTimeout(120_000);
 

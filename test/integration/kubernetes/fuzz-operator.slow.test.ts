@@ -5,8 +5,16 @@ import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring
 import { exampleResource } from '../../support/custom-resource-examples.js';
 import { hostileValues, jsonMutations } from '../../support/json-mutations.js';
 import type { ModelCluster } from './model-cluster.js';
-import { create, grantAccess, killOperators, kvorumApi } from './secured-model.js';
-import { newModel, policyOf, stored, until } from './secured-model.js';
+import {
+  create,
+  grantAccess,
+  killOperators,
+  kvorumApi,
+  newModel,
+  policyOf,
+  stored,
+  until,
+} from './secured-model.js';
 
 jest.setTimeout(400_000);
 

@@ -1,8 +1,15 @@
 /** Tests that the operator adopts the objects of release 0.2.0, and keeps them compatible with a rollback. */
 import { expect, it, jest } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
-import { workerLabels, conditionOf, killOperators, newModel } from './secured-model.js';
-import { policyOf, stored, until } from './secured-model.js';
+import {
+  workerLabels,
+  conditionOf,
+  killOperators,
+  newModel,
+  policyOf,
+  stored,
+  until,
+} from './secured-model.js';
 import type { ModelCluster } from './model-cluster.js';
 
 jest.setTimeout(120_000);

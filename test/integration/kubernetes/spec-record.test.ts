@@ -3,8 +3,16 @@ import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import type { ModelCluster } from './model-cluster.js';
-import { conditionOf, create, killOperators, kvorumApi } from './secured-model.js';
-import { newModel, policyOf, stored, until } from './secured-model.js';
+import {
+  conditionOf,
+  create,
+  killOperators,
+  kvorumApi,
+  newModel,
+  policyOf,
+  stored,
+  until,
+} from './secured-model.js';
 
 jest.setTimeout(120_000);
 

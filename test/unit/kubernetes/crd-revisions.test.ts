@@ -1,8 +1,12 @@
 /** Operators apply only a higher schema revision, so every change of a CRD must increase it. */
 import { createHash } from 'node:crypto';
 import { expect, it } from '@jest/globals';
-import { customResources, readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
-import { revisionAnnotation, crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
+import {
+  customResources,
+  readCrds,
+  revisionAnnotation,
+  crdRevision,
+} from '../../../operator/kubernetes/custom-resource-definition.js';
 import { schemaOf } from '../../support/fake-api/fake-pruning.js';
 
 const definitions = readCrds();

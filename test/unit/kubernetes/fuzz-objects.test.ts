@@ -16,12 +16,13 @@ import {
   effectiveSpec,
   emptySavedSpec,
   parseSavedSpec,
+  updateSavedSpec,
 } from '../../../operator/kubernetes/objects/saved-spec.js';
-import { updateSavedSpec } from '../../../operator/kubernetes/objects/saved-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, sameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
-import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
 import {
+  parseRestore,
+  parseRestoreProgress,
   rejectedRestoreStatus,
   buildRestoreStatus,
 } from '../../../operator/kubernetes/restores/restore-objects.js';

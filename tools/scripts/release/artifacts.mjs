@@ -69,15 +69,8 @@ export function releaseArtifacts({ root, directory, version, registry }) {
     'software bill of materials': {
       file: `kvorum-${version}.cdx.json`,
       build(file) {
-        const commandArguments = [
-          'sbom',
-          '--package-lock-only',
-          '--omit',
-          'dev',
-          '--sbom-format',
-          'cyclonedx',
-        ];
-        writeFileSync(outputPath(file), run('npm', ...commandArguments));
+        const options = ['--package-lock-only', '--omit', 'dev', '--sbom-format', 'cyclonedx'];
+        writeFileSync(outputPath(file), run('npm', 'sbom', ...options));
       },
     },
     'release notes': {

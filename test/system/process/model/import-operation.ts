@@ -2,8 +2,16 @@
 import { applyOnce } from './idempotency.js';
 import { countDefined, tagOf, type Operation, type Request, type Row, type Violations } from './messages.js';
 import type { ReferenceStore } from './reference-store.js';
-import { applyWrite, contentOf, deleteFields, meetsCondition, ownersFirst } from './writes.js';
-import { putFields, requiresAbsence, validateWrite } from './writes.js';
+import {
+  applyWrite,
+  contentOf,
+  deleteFields,
+  meetsCondition,
+  ownersFirst,
+  putFields,
+  requiresAbsence,
+  validateWrite,
+} from './writes.js';
 
 function validate({ query: { partial, onConflict, dryRun }, rows = [], trailer }: Request): Violations {
   const isValid = (row: Row) => {

@@ -18,8 +18,13 @@ import {
   contentFields,
   deleteFields,
   matches,
+  meetsCondition,
+  ownersFirst,
+  putFields,
+  requiresAbsence,
+  rowOf,
+  validateWrite,
 } from './writes.js';
-import { meetsCondition, ownersFirst, putFields, requiresAbsence, rowOf, validateWrite } from './writes.js';
 
 function read({ operation, query, ifMatch, ifNoneMatch }: Request, store: ReferenceStore): Outcome {
   const { key = '', version: past, includeTtl } = query;

@@ -4,8 +4,7 @@
  * Steps are plain data, which keeps counterexamples readable. `@` stands for the key prefix of the sequence,
  * and `<...>` for something that is known only when the step runs; see `resolvePlaceholders`.
  */
-import fc from 'fast-check';
-import type { Arbitrary } from 'fast-check';
+import fc, { type Arbitrary } from 'fast-check';
 import { routes, type OperationName, type Request } from './messages.js';
 import { malformedValue, operations } from './reference-model.js';
 import { shortSeconds } from './reference-store.js';
