@@ -123,7 +123,7 @@ export class SimulatedRingStore {
   /** Returns a snapshot of the document for `restore`. */
   image(): unknown {
     const { record, text, notes, latest } = this;
-    return { record, text, notes, newest: [...latest] };
+    return { record, text, notes, latest: [...latest] };
   }
 
   restore(image: unknown): void {
