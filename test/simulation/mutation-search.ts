@@ -56,10 +56,10 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'retention-counts-past': 'unit/backup/retention',
   'latest-backup-retained': 'unit/backup/retention',
   'files-outlive-manifest': 'unit/backup/retention',
-  'replay-without-gaps': 'unit/backup/restorable',
+  'replay-without-gaps': 'unit/backup/recovery-window',
   'base-backup-retained': 'unit/backup/retention',
   'key-restore-is-conditional': 'unit/backup/compared-rows',
-  'expired-keys-not-restored': 'unit/backup/returned-rows',
+  'expired-keys-not-restored': 'unit/backup/import-rows',
 };
 
 /** Returns the reason why the simulation skips this mutation, or null if it tests it. */

@@ -113,7 +113,7 @@ describe('a randomly mutated access policy is either accepted or rejected with a
 describe('the discovery and key set documents of a token issuer', () => {
   const discovery = { issuer, jwks_uri: `${issuer}/keys` };
   const validationErrors =
-    /not the OpenID configuration|not a JSON Web Key Set|no public keys|no JSON|not valid JSON|not a string/;
+    /not the OpenID configuration|not a JSON Web Key Set|no public keys|not JSON|not valid JSON|not a string/;
 
   /** Serves the documents as the API server and an OIDC provider, and returns what the operator finds. */
   async function fetched(configuration: unknown, keySet: unknown, before: TokenIssuer[] = []) {
