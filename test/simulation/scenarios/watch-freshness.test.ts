@@ -91,8 +91,8 @@ it('a worker reports itself as not ready only while it reaches neither a control
   const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));
   const probes = createWorkerProbes({
     ...{ id: `w${primary.number}`, worker, pidOf: (peer: string) => (peers.has(peer) ? 1 : null) },
-    ...{ isLeaving: () => false, isClosed: () => false, tls: {}, now: () => 0 },
-    ...{ attempts: { lastsMs: () => 0 }, rejected: { current: () => [] } },
+    ...{ isLeaving: () => false, isPolicyMissing: () => false, tls: {}, now: () => 0 },
+    ...{ reconfigurations: { ageMs: () => 0 }, rejected: { current: () => [] } },
   } as unknown as StatusSources);
   run('controller stop', 'run 10000');
   expect(probes.ready()).toBeNull();
