@@ -7,7 +7,7 @@ import { bundle } from './package-bundle.mjs';
 
 const compiled = path.resolve('dist');
 const target = path.join(compiled, 'packages');
-const packageImport = /^import (\{[^}]+\}|\* as \w+|\w+) from "([^."][^"]*)";$/gm;
+const packageImport = /^import ([^;"]+) from "([^."][^"]*)";$/gm;
 const isBundled = (name) => !name.startsWith('node:') && name !== 'better-sqlite3';
 
 /** Imported names by package. `*` stands for a namespace import. */
@@ -19,13 +19,20 @@ for (const name of readdirSync(compiled, { recursive: true })) {
   const text = readFileSync(file, 'utf8');
   const rewritten = text.replace(packageImport, (line, bindings, from) => {
     if (!isBundled(from)) return line;
-    const names = bindings.startsWith('{')
-      ? bindings.replace(/\sas\s\w+|[{}\s]/g, '').split(',')
-      : [bindings.startsWith('*') ? '*' : 'default'];
-    used.set(from, new Set([...(used.get(from) ?? []), ...names.filter((one) => one !== '')]));
+    used.set(from, new Set([...(used.get(from) ?? []), ...importedNames(bindings)]));
     return `import ${bindings} from '${path.relative(path.dirname(file), bundleOf(from))}';`;
   });
   if (rewritten !== text) writeFileSync(file, rewritten);
+}
+
+/** Returns the exports that an import clause uses, such as `default` and `Router` for `express, { Router }`. */
+function importedNames(clause) {
+  const named =
+    /\{([^}]*)\}/
+      .exec(clause)?.[1]
+      .replace(/\sas\s\w+/g, '')
+      .match(/\w+/g) ?? [];
+  return [...(/^\w/.test(clause) ? ['default'] : []), ...(clause.includes('*') ? ['*'] : []), ...named];
 }
 
 function bundleOf(name) {

@@ -13,12 +13,15 @@ function runNode(script: string): string {
   return execFileSync(process.execPath, [script], { cwd: directory, encoding: 'utf8' }).trim();
 }
 
-it('the image resolves named, default and namespace imports without node_modules', () => {
+it('the image resolves named, default, namespace and combined imports without node_modules', () => {
   const program = [
     'import { Cron } from "croner";',
     'import pino from "pino";',
     'import * as z from "zod";',
-    'console.log(typeof Cron, typeof pino, typeof z.strictObject);',
+    // The compiler leaves empty braces where an import named only types.
+    'import express, {} from "express";',
+    'import {\n  Option as Flag\n} from "commander";',
+    'console.log([Cron, pino, z.strictObject, express, Flag].every((value) => typeof value === "function"));',
   ];
   mkdirSync(path.join(directory, 'dist/node'), { recursive: true });
   writeFileSync(path.join(directory, 'package.json'), '{ "type": "module" }');
@@ -28,5 +31,5 @@ it('the image resolves named, default and namespace imports without node_modules
   runNode(path.join(root, 'tools/scripts/bundle-packages.mjs'));
   unlinkSync(path.join(directory, 'node_modules'));
 
-  expect(runNode('dist/node/main.js')).toBe('function function function');
+  expect(runNode('dist/node/main.js')).toBe('true');
 }, 60_000);
