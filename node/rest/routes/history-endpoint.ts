@@ -9,7 +9,6 @@ import type { Endpoint, RespondCallback } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseRequestKey, parseQuery, type PathAndQuery } from '../key-path.js';
-import {} from './range-request.js';
 import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import { malformedQuery } from '../../service/write.js';

@@ -10,7 +10,6 @@ import type { Caller } from '../../service/operation.js';
 import type { AuthContext, RequestAuthorizer } from '../auth/authorizer.js';
 import { authorizeRequest } from '../auth/auth-middleware.js';
 import { parseQuery, splitRequestTarget } from '../key-path.js';
-import {} from './range-request.js';
 import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
 import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
 import type { IncomingMessage } from 'node:http';
