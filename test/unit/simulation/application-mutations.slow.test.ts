@@ -23,7 +23,8 @@ it.each<[MutationName, RegExp]>([
   async (rule, checker) => {
     const mutation = { rule, site: null };
     let [seed, found] = [0, ''];
-    while (found === '' && seed < seedsMax) {
+    // In some seeds, another checker detects the mutation first.
+    while (!checker.test(found) && seed < seedsMax) {
       seed += 1;
       found = (await runJob({ seed, mutation, isApplied: true })).failure?.found ?? '';
     }
