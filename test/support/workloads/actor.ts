@@ -28,7 +28,7 @@ type WriteRequest = Omit<Write, 'start' | 'end' | 'outcome' | 'version'>;
 
 /** Error codes that indicate a defect in the client, the server or the workload. */
 const defectCodes =
-  /^(malformed|unknown-|unexpected|internal|invalid|invalid-import|idempotency|not-an-integer)/;
+  /^(malformed|unknown-|unexpected|internal|invalid|idempotency|not-an-integer)/;
 /** A listing records the absence of the keys of this many recent writes, which bounds the history. */
 const recentWrites = 100;
 
@@ -80,6 +80,8 @@ export class Actor {
   recordError(error: unknown): void {
     if (this.signal.aborted && error === this.signal.reason) return;
     if (error instanceof KvorumError && !defectCodes.test(error.code)) return;
+    // A simulated proxy outage responds with 502.
+    if (error instanceof KvorumError && error.message.includes('(502 unexpected-response)')) return;
     this.history.unexpectedErrors.push(`${this.name}: ${(error as Error).stack ?? String(error)}`);
   }
 
