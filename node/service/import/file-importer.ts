@@ -2,7 +2,7 @@
  * The import operation. A file of any length is processed in chunks of 8 MiB. Each chunk is validated and
  * authorized completely before any of its rows is stored, so an invalid file of up to that size stores nothing.
  */
-import { Buffer, isUtf8 } from 'node:buffer';
+import { type Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError, type ErrorCode } from '../../../core/errors.js';

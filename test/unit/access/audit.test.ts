@@ -9,7 +9,7 @@ import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import type { ApiRequest } from '../../../node/rest/request-types.js';
 import { createGetCommand } from '../../../node/service/operations/get.js';
 import { AuditLog } from '../../../platform/access/audit-log.js';
-import { type AuditLevel, type AuthMode } from '../../../platform/access/auth-mode.js';
+import type { AuditLevel, AuthMode } from '../../../platform/access/auth-mode.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 
 const token = generateToken();
