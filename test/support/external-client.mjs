@@ -2,8 +2,9 @@
 //
 //   node --input-type=module - URL TOKENFILE write  writes once without a token and once with it
 //   … until DIGIT                                   retries a write until its status starts with DIGIT
-//   … watch                                         waits until a write is denied and the watch is closed
-import { readFileSync } from 'node:fs';
+//   … watch                                         opens a watch, creates /tmp/watching, and waits until a
+//                                                   write is denied and the watch is closed
+import { readFileSync, writeFileSync } from 'node:fs';
 
 const [url, tokenFile, task, desired] = process.argv.slice(2);
 const key = `${url}/v1/kv/visitor%2F1`;
@@ -27,6 +28,7 @@ async function until(isReached) {
 async function watch() {
   const watching = await fetch(`${url}/v1/watch?prefix=visitor/`, { headers: token() });
   const ended = watching.text();
+  writeFileSync('/tmp/watching', '');
   const response = await until((status) => status === 403);
   await ended;
   return { watching: watching.status, ...response };

@@ -3,7 +3,6 @@
  * are revoked.
  */
 import { readFile } from 'node:fs/promises';
-import { pause } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
 import type { Row, Trial } from '../trial.js';
 import { recordScenario } from './installation.js';
@@ -14,8 +13,8 @@ const accessName = 'visitor';
 const outWithinMs = 2_000;
 /** Allowance for the overhead of the two kubectl calls that the measurement includes. */
 const commandMs = 1_000;
-/** Time allowed for the client's watch to start. */
-const watchMs = 3_000;
+/** Shell command that waits in the client's pod until its watch is open. */
+const waitForWatch = 'until [ -e /tmp/watching ]; do sleep 0.1; done';
 
 interface Answer {
   status: number;
@@ -80,7 +79,7 @@ async function visit(row: Row, kubernetes: Kubernetes, elsewhere: Kubernetes): P
   await kubernetes.kubectl(['apply', '--filename=-'], { input: accessFor(kubernetes, elsewhere.namespace) });
   await runExternalClient('until', '2');
   const out = runExternalClient('watch') as Promise<Answer & { watching: number }>;
-  await pause(watchMs);
+  await elsewhere.kubectl(['exec', 'visitor', '--', 'timeout', '60', 'sh', '-c', waitForWatch]);
   const deletedAt = performance.now();
   await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--wait=false']);
   const { watching, ...rejected } = await out;
