@@ -4,6 +4,8 @@ import { availableParallelism } from 'node:os';
 
 // The patterns are regular expressions that match the beginning of a path under test/.
 const slow = ['.*\\.slow\\.test'];
+/** Tests that saturate the CPU and check failure detection, so no other test may run at the same time. */
+const exclusive = ['.*\\.exclusive\\.test'];
 const smoke = ['system/process/smoke\\.test'];
 
 /** Tests that start processes, need other programs, or take too long for `npm test`. */
@@ -73,8 +75,9 @@ export default {
     project('unit', ['(unit|simulation|cluster)/'], [...system, ...slow]),
     project('integration', ['integration/'], [...system, ...slow]),
     project('smoke', smoke),
-    project('system', system, [...smoke, ...slow]),
+    project('system', system, [...smoke, ...slow, ...exclusive]),
     project('slow', slow),
+    project('exclusive', exclusive),
   ],
   globalSetup: '<rootDir>/tools/scripts/test/jest-setup.mjs',
   maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),

@@ -8,13 +8,13 @@ const [host, port, count, ca] = process.argv.slice(2);
 const secureContext = createSecureContext({ ca: readFileSync(ca) });
 let connected = 0;
 
-function come() {
+function open() {
   const socket = connect({ port: Number(port), host, secureContext });
-  socket.once('error', () => setTimeout(come, 100));
+  socket.once('error', () => setTimeout(open, 100));
   socket.once('secureConnect', () => {
     connected += 1;
     if (connected === Number(count)) process.exit(0);
   });
 }
 
-for (let client = 0; client < Number(count); client += 1) come();
+for (let client = 0; client < Number(count); client += 1) open();

@@ -27,6 +27,7 @@ const tiers = {
   system: { 'system tests': () => jest('--selectProjects', 'system') },
   extended: {
     'slow tests': () => jest('--selectProjects', 'slow'),
+    'exclusive tests': () => jest('--selectProjects', 'exclusive', '--runInBand'),
     'more simulation seeds': () =>
       simulate('--from', defaultSeeds + 1, '--seeds', extendedSeeds - defaultSeeds),
     'fault profiles': () => simulate('--fault-profiles'),

@@ -1,6 +1,7 @@
 /**
  * Tests a burst of 2,000 TLS connections, as after a network outage. No primary may fail over, and reads must
- * continue. Few read leases may expire; the exact number depends on the CPU load.
+ * continue. Few read leases may expire; the exact number depends on the CPU load. The test runs alone,
+ * because a worker that other tests starve of CPU misses heartbeats regardless of the burst.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +12,7 @@ import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';
 import { ProcessCluster, sleep } from './cluster.js';
 
 jest.setTimeout(600_000);
-const crowd = 2_000;
+const connectionCount = 2_000;
 const program = path.resolve(import.meta.dirname, '../../../../test/support/connection-burst.mjs');
 let cluster: ProcessCluster;
 let worker: URL;
@@ -44,10 +45,10 @@ it('a cluster keeps its primaries and serves reads during a burst of TLS handsha
     await sleep(1_000);
     const before = await counted();
     const readBefore = reads;
-    const coming = spawn(process.execPath, [program, worker.hostname, worker.port, String(crowd), ca()], {
+    const burst = spawn(process.execPath, [program, worker.hostname, worker.port, String(connectionCount), ca()], {
       stdio: 'inherit',
     });
-    expect(await once(coming, 'exit')).toEqual([0, null]);
+    expect(await once(burst, 'exit')).toEqual([0, null]);
     const after = await counted();
     expect(after.ringVersion).toBe(before.ringVersion);
     expect(after.readsWithoutLease - before.readsWithoutLease).toBeLessThan((reads - readBefore) / 2);
