@@ -27,8 +27,7 @@ export interface ActorOptions {
 type WriteRequest = Omit<Write, 'start' | 'end' | 'outcome' | 'version'>;
 
 /** Error codes that indicate a defect in the client, the server or the workload. */
-const defectCodes =
-  /^(malformed|unknown-|unexpected|internal|invalid|idempotency|not-an-integer)/;
+const defectCodes = /^(malformed|unknown-|unexpected|internal|invalid|idempotency|not-an-integer)/;
 /** A listing records the absence of the keys of this many recent writes, which bounds the history. */
 const recentWrites = 100;
 

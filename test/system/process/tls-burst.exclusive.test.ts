@@ -45,9 +45,13 @@ it('a cluster keeps its primaries and serves reads during a burst of TLS handsha
     await sleep(1_000);
     const before = await counted();
     const readBefore = reads;
-    const burst = spawn(process.execPath, [program, worker.hostname, worker.port, String(connectionCount), ca()], {
-      stdio: 'inherit',
-    });
+    const burst = spawn(
+      process.execPath,
+      [program, worker.hostname, worker.port, String(connectionCount), ca()],
+      {
+        stdio: 'inherit',
+      },
+    );
     expect(await once(burst, 'exit')).toEqual([0, null]);
     const after = await counted();
     expect(after.ringVersion).toBe(before.ringVersion);
