@@ -31,7 +31,7 @@ function callsOf(...lines: Line[]) {
 }
 
 describe('availability measurements from the request history of a load test', () => {
-  it('measures an outage from the first failed call to the first successful call that started later', () => {
+  it('start an outage at the first failed request and end it at the first later request that succeeds', () => {
     const calls = callsOf(
       ['put', 'a', 0, 5, 201, { etag: '"1-1"' }],
       ['put', 'b', 10, 5_010, 0],
@@ -41,7 +41,7 @@ describe('availability measurements from the request history of a load test', ()
     expect(measure(calls)).toMatchObject({ requests: 4, failed: 2, failedEarly: 1, unavailableMs: 900 });
   });
 
-  it('tracks outages separately for each key, and for reads and writes', () => {
+  it('track outages separately for each key, and for reads and writes', () => {
     const calls = callsOf(
       ['put', 'a', 0, 10, 503],
       ['put', 'b', 20, 30, 200, { key: 'other', etag: '"1-1"' }],
@@ -51,11 +51,11 @@ describe('availability measurements from the request history of a load test', ()
     expect(measure(calls).unavailableMs).toBe(750);
   });
 
-  it('reports an infinite outage for a key that never recovers', () => {
+  it('report an infinite outage for a key that never recovers', () => {
     expect(measure(callsOf(['put', 'a', 0, 10, 503])).unavailableMs).toBe(Infinity);
   });
 
-  it('counts a retried request once, by its last attempt', () => {
+  it('count a retried request once, using the result of its last attempt', () => {
     const calls = callsOf(
       ['put', 'a', 0, 10, 0, { idempotencyKey: 'i', isLast: false }],
       ['put', 'a', 11, 20, 201, { idempotencyKey: 'i', etag: '"1-1"' }],
@@ -63,7 +63,7 @@ describe('availability measurements from the request history of a load test', ()
     expect(measure(calls)).toMatchObject({ requests: 1, failed: 0, unavailableMs: 0 });
   });
 
-  it('lists failure reasons, most frequent first', () => {
+  it('list failure reasons, most frequent first', () => {
     const body = '{"type":"urn:kvorum:no-quorum","title":"x"}';
     const calls = callsOf(
       ['put', 'a', 0, 1, 503, { body }],

@@ -53,7 +53,7 @@ function foundWith(values: Record<string, string>): Restored['found'] {
 }
 
 describe('the checker that compares restored data with the history of writes', () => {
-  it('allows the most recent writes to be missing, and reports the loss', () => {
+  it('tolerates the loss of the most recent writes, and reports how many were lost', () => {
     expect(check({})).toEqual({ lostMs: 39_990, lostWrites: 2, problems: [] });
   });
 
@@ -75,12 +75,12 @@ describe('the checker that compares restored data with the history of writes', (
     expect(check({ found: foundWith({ old: 'x' }) }).problems.join()).toContain('old = x, not kept');
   });
 
-  it('detects a missing write that was acknowledged before a restored write started', () => {
+  it('reports an inconsistent restore if a write is missing although a later write was restored', () => {
     const { problems } = check({ found: foundWith({ a: 'a1', b: 'b2' }) });
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2 (1-3) is gone, and b2')]);
   });
 
-  it('detects a missing value that a client read before a restored write started', () => {
+  it('reports an inconsistent restore if a value that a client had read is missing although a later write was restored', () => {
     const calls = [before[0], before[1], timedOut('a', 'a2', 50_000), read('a', 'a2', 55_000, 3)];
     const rest = [before[3], before[4]];
     const history = [...calls, ...rest].filter((call) => call !== undefined);
@@ -88,7 +88,7 @@ describe('the checker that compares restored data with the history of writes', (
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2')]);
   });
 
-  it('allows an unacknowledged write in the restored data only if all writes acknowledged before it are restored too', () => {
+  it('accepts a restored write that had timed out only if all earlier acknowledged writes were restored too', () => {
     const history = [...before, timedOut('c', 'c1', 70_000)];
     const found = foundWith({ b: 'b2', c: 'c1' });
     expect(check({ before: history, found }).problems).toEqual([]);
@@ -110,7 +110,7 @@ describe('the checker that compares restored data with the history of writes', (
     ]);
   });
 
-  it('detects reused or lower versions after the restore', () => {
+  it('detects a write after the restore whose version is not higher than the versions before the restore', () => {
     for (const seq of [4, 5]) {
       const { problems } = check({ after: [put('b', 'b4', 200_000, 200_010, seq)] });
       expect(problems).toEqual([`reused version: b has 1-${seq} after 1-5`]);

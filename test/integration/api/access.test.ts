@@ -136,7 +136,7 @@ describe('a worker with access control', () => {
   });
 });
 
-it('a worker without an access policy rejects all requests', async () => {
+it('a worker that has not loaded its access policy yet rejects requests with 503', async () => {
   const closed = await new RunningApi(
     {},
     { authorizer: new PolicyAuthorizer({ isInternal: () => true, audit }) },
@@ -173,7 +173,7 @@ describe('permission revocation', () => {
     expect(watch.isStopped).toBe(true);
   });
 
-  it('rejects a watch that has not sent its response headers yet', async () => {
+  it('responds with 401 to a watch request that has not started streaming yet', async () => {
     const requested = get('/v1/watch?prefix=shop/', bearer(shop));
     const watch = await watching();
     revoke();
@@ -191,7 +191,7 @@ describe('permission revocation', () => {
     expect(watch.isStopped).toBe(true);
   });
 
-  it('completes a pending job claim without a job', async () => {
+  it('ends a long poll for a queued job with 204 No Content', async () => {
     const headers = bearer(shop);
     const requested = api.fetch('/v1/claim?prefix=%7Bshop%7D/&ttl=60&wait=60', { method: 'POST', headers });
     const watch = await watching();
@@ -211,7 +211,7 @@ describe('permission revocation', () => {
   });
 
   it.each(['shop%2F1?wait=60', 'shop%2F1?ttl=5&wait=60'])(
-    'completes the blocking request %s',
+    'ends the blocking request %s immediately',
     async (path) => {
       const isLock = path.includes('ttl');
       await api.put('shop%2F1', 'taken', bearer(shop));

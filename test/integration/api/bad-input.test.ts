@@ -49,7 +49,7 @@ describe('requests with an invalid key', () => {
     }
   });
 
-  it('are rejected without closing the connection if they have no body', async () => {
+  it('get 400 and leave the connection open, provided that they have no body', async () => {
     const connection = api.connect();
     connection.send(
       'GET /v1/kv/ HTTP/1.1\r\nHost: x\r\n\r\n' +
@@ -185,8 +185,8 @@ describe('HTTP request header fields', () => {
   });
 });
 
-describe('HTTP request bodies', () => {
-  it('over the limit are rejected before they are read', async () => {
+describe('reading an HTTP request', () => {
+  it('rejects a body whose declared length exceeds the size limit before reading it', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 100001\r\n'));
     const reply = parseReply(await connection.untilClosed());
@@ -194,18 +194,18 @@ describe('HTTP request bodies', () => {
     expect(reply.head).toContain('Connection: close');
   });
 
-  it('with chunked encoding are rejected at the chunk that exceeds the limit', async () => {
+  it('rejects a chunked body at the chunk that exceeds the size limit', async () => {
     const chunk = `8000\r\n${'x'.repeat(0x8000)}\r\n`;
     const reply = await api.raw(rawPut('Transfer-Encoding: chunked\r\n', chunk.repeat(3) + '8000\r\n'));
     expect(parseReply(reply)).toMatchObject({ status: 413, code: 'value-too-large' });
   });
 
-  it('over the limit get an error response even though the client keeps sending', async () => {
+  it('delivers the 413 response for an oversized body even while the client is still sending', async () => {
     const response = await api.put('a', 'x'.repeat(3_000_000));
     expect(await parseProblem('PUT', kvPath, response)).toMatchObject({ status: 413, applied: 'nothing' });
   });
 
-  it('without a length are rejected', async () => {
+  it('rejects a body that has no declared length', async () => {
     expect(parseReply(await api.raw(rawPut('')))).toMatchObject({ status: 411, code: 'length-required' });
   });
 
@@ -216,17 +216,17 @@ describe('HTTP request bodies', () => {
     ['Content-Length: 5\r\nTransfer-Encoding: chunked\r\n', 400],
     ['Transfer-Encoding: gzip\r\n', 501],
     ['Expect: the unexpected\r\nContent-Length: 5\r\n', 417],
-  ])('with the headers %j are rejected', async (fields, status) => {
+  ])('rejects a body with the headers %j', async (fields, status) => {
     expect(parseReply(await api.raw(rawPut(fields, 'hello'))).status).toBe(status);
   });
 
-  it.each(['GET', 'HEAD', 'DELETE'])('with %s are rejected', async (method) => {
+  it.each(['GET', 'HEAD', 'DELETE'])('rejects a %s request that has a body', async (method) => {
     const reply = await api.raw(`${method} /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello`);
     expect(parseReply(reply)).toMatchObject({ status: 400 });
     expect(parseReply(reply).head).toContain('Connection: close');
   });
 
-  it('shorter than their Content-Length are rejected when the client closes', async () => {
+  it('rejects a body that is shorter than its Content-Length when the client closes the connection', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 50\r\n', 'short'));
     connection.socket.end();
@@ -236,14 +236,14 @@ describe('HTTP request bodies', () => {
     });
   });
 
-  it('shorter than their Content-Length time out when the client stalls', async () => {
+  it('times out when the client stalls before it has sent the whole body', async () => {
     expect(parseReply(await api.raw(rawPut('Content-Length: 50\r\n', 'short')))).toMatchObject({
       status: 408,
       code: 'request-timeout',
     });
   });
 
-  it('time out even if bytes keep trickling in', async () => {
+  it('times out when the body arrives too slowly, even if bytes keep arriving', async () => {
     const connection = api.connect();
     connection.send(rawPut('Content-Length: 50000\r\n'));
     const drip = setInterval(() => connection.send('x'), 20);
@@ -252,7 +252,7 @@ describe('HTTP request bodies', () => {
     expect(reply).toMatchObject({ status: 408, code: 'request-timeout' });
   });
 
-  it('have the same protection as headers, which time out when they trickle in', async () => {
+  it('times out with 408 when the headers arrive too slowly, even if bytes keep arriving', async () => {
     const connection = api.connect();
     connection.send('GET /v1/kv/a HTTP/1.1\r\nHost: x\r\n');
     const drip = setInterval(() => connection.send('X: y\r\n'), 20);
@@ -262,7 +262,7 @@ describe('HTTP request bodies', () => {
   });
 
   it.each(['zz\r\n', '5\r\nhelloX\r\n', '5\nhello\r\n', '0\r\nbroken trailer\r\n\r\n'])(
-    'in malformed chunks are rejected: %j',
+    'rejects a body with malformed chunks: %j',
     async (chunks) => {
       const reply = await api.raw(rawPut('Transfer-Encoding: chunked\r\n', chunks));
       expect(parseReply(reply)).toMatchObject({ status: 400, code: 'malformed-request' });

@@ -30,8 +30,8 @@ async function watching(): Promise<MemoryStore['watches'][number]> {
 const lock = (query: string, headers: Record<string, string> = { 'If-None-Match': '*' }) =>
   api.fetch(`/v1/kv/lock?${query}`, { method: 'PUT', body: 'me', headers });
 
-describe('a blocking read', () => {
-  it("returns a value that differs from the client's version, immediately or after a change", async () => {
+describe('a blocking read (GET with the `wait` parameter)', () => {
+  it('returns as soon as the version of the key differs from the If-None-Match header', async () => {
     const { headers } = await api.put('colour', 'blue');
     const tag = headers.get('ETag') ?? '';
     const other = await api.fetch('/v1/kv/colour?wait=60', { headers: { 'If-None-Match': '"3-9999"' } });
@@ -48,7 +48,7 @@ describe('a blocking read', () => {
     expect(api.store.watches[0]?.isStopped).toBe(true);
   });
 
-  it('sees a write that occurred before its watch started', async () => {
+  it('returns a value that was written between its first read and the start of its internal watch', async () => {
     const reply = api.fetch('/v1/kv/late?wait=60');
     const { sink } = await watching();
     await api.put('late', 'x');
@@ -67,7 +67,7 @@ describe('a blocking read', () => {
     expect(statuses).toEqual([503, 503]);
   });
 
-  it('returns the current result when the wait times out or the watch is closed', async () => {
+  it('returns the current state of the key when the wait times out or its internal watch is closed', async () => {
     expect((await api.fetch('/v1/kv/never?wait=1')).status).toBe(404);
     api.store.watches.length = 0;
     const reply = api.fetch('/v1/kv/never?wait=60');

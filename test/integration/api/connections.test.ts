@@ -108,7 +108,7 @@ describe('a single HTTP connection', () => {
     expect(statuses(rejected)).toEqual([413]);
   });
 
-  it('serves data and status requests, and closes after a status request', async () => {
+  it('is kept alive after a key-value request, but closed after a request to a status endpoint', async () => {
     const connection = api.connect();
     connection.send(put('/v1/kv/a', 'one') + get('/livez'));
     const received = await connection.untilClosed();
@@ -147,7 +147,7 @@ describe('a single HTTP connection', () => {
 });
 
 describe('concurrent HTTP connections', () => {
-  it('get 429 for a body while partial uploads fill the body memory limit', async () => {
+  it('get 429 for a new upload while unfinished uploads use all the memory reserved for request bodies', async () => {
     const slow = api.connect();
     slow.send(put('/v1/kv/slow', 'x'.repeat(150_000)).slice(0, -10));
     const isArriving = async () => (await api.put('b', 'y'.repeat(100_000))).status === 429;
@@ -182,7 +182,7 @@ describe('the HTTP server at its connection limit', () => {
     api = await new RunningApi({}, { httpLimits: { connectionsMax } }).start();
   });
 
-  it('evicts the longest-idle connection, and still serves health probes', async () => {
+  it('closes the connection that has been idle the longest to serve a health probe', async () => {
     const idle = [];
     while (idle.length < connectionsMax) idle.push((await api.accept()).connection);
     const [first, second] = idle;
@@ -195,7 +195,7 @@ describe('the HTTP server at its connection limit', () => {
     for (const { socket } of idle) socket.destroy();
   });
 
-  it('rejects a data request while all connections are busy, and still serves health probes', async () => {
+  it('responds with 429 to a key-value request while all connections are busy, but still serves health probes', async () => {
     api.store.held = [];
     const busy = Array.from({ length: connectionsMax }, () => api.connect());
     for (const connection of busy) connection.send(put('/v1/kv/a', 'one'));
@@ -206,7 +206,7 @@ describe('the HTTP server at its connection limit', () => {
   });
 });
 
-describe('slow clients', () => {
+describe('HTTP clients that are slow or idle', () => {
   it('receive large values intact when they resume reading', async () => {
     const value = 'v'.repeat(150_000);
     await api.put('big', value);
@@ -221,7 +221,7 @@ describe('slow clients', () => {
     expect(received.map((body) => body === value)).toEqual(Array<boolean>(51).fill(true));
   });
 
-  it('receive the whole last response, whichever side closes the connection', async () => {
+  it('receive the final response in full, whether the client or the server closes the connection', async () => {
     // Larger than the kernel's socket buffers.
     const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
@@ -248,7 +248,7 @@ describe('slow clients', () => {
     await closed;
   });
 
-  it('cause 429 for large values while unsent responses fill the buffer limit', async () => {
+  it('cause reads of large values to get 429 while their unsent responses fill the response buffer', async () => {
     const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
     api = await new RunningApi(
@@ -270,7 +270,7 @@ describe('slow clients', () => {
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('are told that the outcome is unknown when the response to their applied write cannot be buffered', async () => {
+  it('get 504 (outcome unknown) if a write was applied but its response does not fit in the response buffer', async () => {
     await api.stop();
     api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 1 } }).start();
     await api.put('large', 'v'.repeat(20_000));
@@ -283,7 +283,7 @@ describe('slow clients', () => {
     expect((await api.fetch('/v1/kv/written')).status).toBe(200);
   });
 
-  it('are disconnected when they do not read', async () => {
+  it('are disconnected when they stop reading responses', async () => {
     await api.stop();
     api = await new RunningApi({}, { httpLimits: { writeMs: 100 } }).start();
     await api.put('big', 'v'.repeat(1_000_000));

@@ -9,8 +9,8 @@ beforeEach(async () => {
 });
 afterEach(() => api.stop());
 
-describe('the data browser', () => {
-  it('serves the document, its styles and every imported module, including packages', async () => {
+describe('the HTTP endpoint of the data browser web UI', () => {
+  it('serves the HTML page, its stylesheets and every JavaScript module that it imports', async () => {
     const document = await (await api.fetch('/ui/')).text();
     const named = [...document.matchAll(/(?:href|src)="([^"]+)"/g)].map(([, name = '']) => name);
     expect(named).toEqual(

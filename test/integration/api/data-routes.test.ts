@@ -1,6 +1,6 @@
 /**
- * Tests the behavior that every entry in the route table gets, using two additional routes: one that accepts
- * a body and one that streams its response.
+ * Tests the behavior that every entry in the route table gets, using two additional routes. The first accepts
+ * a body, and the second streams its response.
  */
 import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { KvorumError } from '../../../core/errors.js';

@@ -76,11 +76,11 @@ describe('the remaining TTL of a key', () => {
   );
 });
 
-describe('a dependent key', () => {
+describe('a dependent key (a key that is deleted together with its owner key)', () => {
   const tie = (key: string, query: string) =>
     api.fetch(`/v1/kv?key=${encodeURIComponent(key)}&${query}`, { method: 'PUT', body: 'work' });
 
-  it('requires an existing owner with the same hash tag', async () => {
+  it('can be written only if its owner key exists and is not itself a dependent key', async () => {
     const absent = await parseProblem('PUT', kvPath, await tie('{w}job', 'with=%7Bw%7Dalive'));
     expect(absent).toMatchObject({ status: 412, applied: 'nothing' });
     await put('%7Bw%7Dalive', 'here');
@@ -104,12 +104,12 @@ describe('a dependent key', () => {
     ['with=%7Bw%7Dalive&ttl=5', 'malformed-query'],
     ['with=', 'hash-tag-mismatch'],
     [`owner=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
-  ])('is rejected with ?%s', async (query, code) => {
+  ])('cannot be written with the invalid query ?%s', async (query, code) => {
     expect((await parseProblem('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
   });
 });
 
-describe('version history', () => {
+describe('the version history API', () => {
   it('returns a past value by its version, even if a transaction wrote it', async () => {
     const { version } = await put('a', 'old');
     const timed = await put('a', 'timed', '?ttl=60');
@@ -120,7 +120,7 @@ describe('version history', () => {
     expect(await textOf(await get('a', `?version=${timed.version}`))).toBe('timed');
   });
 
-  it("returns 404 for a deletion or another key's version, and 410 after compaction", async () => {
+  it('returns 404 for a version that is a deletion or belongs to another key, and 410 for a compacted version', async () => {
     const { version } = await put('a', 'old');
     const other = await put('b', 'other');
     const { headers } = await api.fetch('/v1/kv/a', { method: 'DELETE' });

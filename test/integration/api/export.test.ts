@@ -95,7 +95,7 @@ describe('an export', () => {
     expect(after[2]?.ttl).toBeGreaterThan(300);
   });
 
-  it('keeps the delivery delay of a queued job, but not a consumer’s claim on the job', async () => {
+  it('preserves the delivery delay of a queued job, but exports a claimed job as unclaimed', async () => {
     const claim = () => api.fetch('/v1/claim?prefix={q}/', { method: 'POST' });
     const notBefore = new Date(Date.now() + 600_000).toISOString();
     const rows = [
@@ -141,18 +141,18 @@ describe.each([
   const expiring = { [field]: expect.any(Number) as unknown };
   beforeEach(() => client().put('a', 'old', { ttl: 600 }));
 
-  it('shows the new value with its TTL', async () => {
+  it('returns the new value with its TTL if a key is overwritten during the request', async () => {
     store.afterListing = () => client().put('a', 'new', { ttl: 600 });
     expect(await read()).toMatchObject([{ value: 'new', ...expiring }]);
   });
 
-  it('does not show a key that has expired as permanent', async () => {
+  it('omits a key that expires during the request, instead of returning it without a TTL', async () => {
     const names = ['a', toKeyString(expiryRecordKey(Buffer.from('a')))];
     store.afterListing = () => Promise.resolve(names.map((name) => store.rows.delete(name)));
     expect(await read()).toEqual([]);
   });
 
-  it('does not attach the TTL of an old value to a permanent one', async () => {
+  it('returns no TTL if a key is overwritten with a non-expiring value during the request', async () => {
     await client().put('a', 'permanent');
     store.afterListing = () => client().put('a', 'new');
     const [row] = await read();
@@ -160,7 +160,7 @@ describe.each([
     expect(row).not.toHaveProperty(field);
   });
 
-  it('wrongly shows the key as permanent when the safety rule expiry-matches-version is disabled', async () => {
+  it('wrongly omits the TTL of a concurrently overwritten key when the safety rule expiry-matches-version is disabled', async () => {
     disableRule('expiry-matches-version');
     store.afterListing = () => client().put('a', 'new', { ttl: 600 });
     const [row] = await read();

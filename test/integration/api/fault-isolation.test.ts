@@ -91,7 +91,7 @@ describe.each<[string, Method, Request, number]>([
   ['parsing a body', [BatchEndpoint.prototype, 'complete'], batch, 500],
   ['parsing an import', [NdjsonLines.prototype, 'rest'], importRow, 500],
   ['dispatching', [KvEndpoint.prototype, 'perform'], put, 0],
-])('in %s', (_stage, method, request, expected) => {
+])('fault isolation for an error in %s', (_stage, method, request, expected) => {
   it('an unexpected exception fails that request only, and is logged and counted', async () => {
     const injected = inject(method, new TypeError('injected'));
     expect(await send(request, await tokenIssuer.token('shop/first'))).toBe(expected);
@@ -109,7 +109,7 @@ describe.each<[string, Method, Request, number]>([
 });
 
 describe.each(['new', 'known'])(
-  'with a %s token, any exception in the store terminates the process',
+  'with a %s token, any exception in the key-value service terminates the process',
   (kind) => {
     it.each<[string, string, Request]>([
       ['PUT', 'write', put],
@@ -131,7 +131,7 @@ describe.each(['new', 'known'])(
   },
 );
 
-it('any exception in an internal watch terminates the process', async () => {
+it('an exception in the watch subsystem terminates the worker process', async () => {
   const watch = {
     start: () => undefined,
     resume: () => undefined,

@@ -49,22 +49,25 @@ describe.each([
   ['HTTP', overHttp],
   ['the client', overClient],
 ])('an import through %s', (_name, load) => {
-  it.each([undefined, 'skip'] as const)('honors expiry times with onConflict=%s', async (onConflict) => {
-    const rows = [
-      { key: 'ttl', value: '', ttl: 590 },
-      { key: 'at', value: '', expiresAt: inSeconds(290) },
-      { key: 'earlier-at', value: '', ttl: 590, expiresAt: inSeconds(290) },
-      { key: 'earlier-ttl', value: '', ttl: 290, expiresAt: inSeconds(590) },
-      { key: 'permanent', value: '', version: '7-1' },
-      { key: '{t}dependent', value: '', owner: '{t}expired', expiresAt: inSeconds(-1) },
-      { key: '{t}expired', value: '', ttl: 590, expiresAt: inSeconds(-1) },
-      { key: '{t}orphan', value: '', owner: '{t}gone', expiresAt: inSeconds(590) },
-    ];
-    expect(await load(rows, { onConflict })).toMatchObject({ rows: 5, expired: 2, ownerMissing: 1 });
-    expect(await Promise.all(storedKeys().map(ttlOf))).toEqual([600, 300, 300, 300, null]);
-  });
+  it.each([undefined, 'skip'] as const)(
+    'an import honors expiry times with onConflict=%s',
+    async (onConflict) => {
+      const rows = [
+        { key: 'ttl', value: '', ttl: 590 },
+        { key: 'at', value: '', expiresAt: inSeconds(290) },
+        { key: 'earlier-at', value: '', ttl: 590, expiresAt: inSeconds(290) },
+        { key: 'earlier-ttl', value: '', ttl: 290, expiresAt: inSeconds(590) },
+        { key: 'permanent', value: '', version: '7-1' },
+        { key: '{t}dependent', value: '', owner: '{t}expired', expiresAt: inSeconds(-1) },
+        { key: '{t}expired', value: '', ttl: 590, expiresAt: inSeconds(-1) },
+        { key: '{t}orphan', value: '', owner: '{t}gone', expiresAt: inSeconds(590) },
+      ];
+      expect(await load(rows, { onConflict })).toMatchObject({ rows: 5, expired: 2, ownerMissing: 1 });
+      expect(await Promise.all(storedKeys().map(ttlOf))).toEqual([600, 300, 300, 300, null]);
+    },
+  );
 
-  it('supports the conditions and expiry options of other writes', async () => {
+  it('an import honors the `ifAbsent`, `ifMatch` and `ttl` fields of each row', async () => {
     const { version } = await client().put('a', 'old', { ttl: 590 });
     const rows = [
       { key: 'a', value: 'ignored', ifAbsent: true },
@@ -76,7 +79,7 @@ describe.each([
   });
 
   it.each([undefined, 'skip'] as const)(
-    'finds an owner in a later chunk with onConflict=%s',
+    'an import finds an owner key that appears in a later chunk, with onConflict=%s',
     async (onConflict) => {
       setThresholds({ importChunkBytes: 10_000 });
       const rows = [{ key: '{t}a', value: '', owner: '{t}z' }, ...filler(1_001), { key: '{t}z', value: '' }];
@@ -85,13 +88,13 @@ describe.each([
     },
   );
 
-  it('keeps the last row of a key whose earlier row is deferred until its owner key is imported', async () => {
+  it('an import keeps the last row for a key, even if an earlier row for that key had to wait for its owner key', async () => {
     const first = { key: '{t}a', value: 'first', owner: '{t}z' };
     await load([first, ...filler(1_000), { key: '{t}a', value: 'last' }, { key: '{t}z', value: '' }]);
     expect((await client().get('{t}a'))?.value).toBe('last');
   });
 
-  it('stores the other rows and then fails if the non-expiring owner key of a row is missing', async () => {
+  it('an import stores all other rows and then fails if a row references an owner key that does not exist', async () => {
     const rows = [...filler(2), { key: '{t}a', value: '', owner: '{t}z' }];
     await expect(load(rows)).rejects.toThrow(
       /ine 3: the owner of "\{t\}a".*1 dependent rows were not stored.*2/,
@@ -99,7 +102,7 @@ describe.each([
     expect(storedKeys()).toHaveLength(2);
   });
 
-  it('reports the line of the file and the stored rows when a later chunk is rejected', async () => {
+  it('an import that fails partway reports the invalid line number and how many rows were stored', async () => {
     setThresholds({ importChunkBytes: 20_000 });
     const failure = await load([...filler(1_200), { key: 'large', value: 'x'.repeat(1_001) }]).catch(String);
     const stored = storedKeys().length;
@@ -149,13 +152,13 @@ describe('an invalid import file of up to 8 MiB', () => {
   });
 });
 
-describe('dependent keys in an import', () => {
+describe('importing dependent keys (keys that are deleted together with an owner key)', () => {
   const dependents = (length: number, value: string) => [
     ...Array.from({ length }, (_, at) => ({ key: `{t}a${at}`, value, owner: '{t}z' })),
     { key: '{t}z', value: '' },
   ];
 
-  it('are written a few at a time, because they share one primary', async () => {
+  it('writes only a few of them at a time, because they all go to the same primary', async () => {
     await client().put('{t}z', '');
     api.store.held = [];
     const imported = overHttp(dependents(100, '').slice(0, -1));
@@ -165,7 +168,7 @@ describe('dependent keys in an import', () => {
     expect(await imported).toEqual({ rows: 100 });
   });
 
-  it('that overflow the buffer while they wait for their owner key are stored by a second import', async () => {
+  it('asks for a second import if too many rows precede their owner key to be buffered', async () => {
     const large = await new RunningApi().start();
     const body = fileOf(dependents(42, 'x'.repeat(1_000_000)));
     const send = async () => (await large.fetch('/v1/import?partial=true', { method: 'PUT', body })).text();
@@ -179,7 +182,7 @@ describe('dependent keys in an import', () => {
 });
 
 describe('importKeys', () => {
-  it('sends no row with an absolute expiry time to a worker that would ignore it', async () => {
+  it('fails instead of sending `expiresAt` to a worker of an older release that would ignore the field', async () => {
     // Release 0.2.0 rejects unknown parameters, but ignores unknown fields.
     const earlier: Fetch = (url, init) => fetch(url.replace('missingOwner', 'unknown'), init);
     const load = (row: object) => importKeys(client(earlier), [fileOf([row])], { partial: true });
@@ -221,7 +224,7 @@ describe('importKeys', () => {
 });
 
 describe('verifyExport', () => {
-  it('reports absent, different and permanent keys, and skips expired rows', async () => {
+  it('reports keys that are missing, have a different value or have lost their TTL, and skips expired rows', async () => {
     await overHttp(['same', 'different', 'permanent'].map((key) => ({ key, value: 'x' })));
     await overHttp([{ key: 'expiring', value: 'x', ttl: 600 }]);
     const rows = [
@@ -243,7 +246,7 @@ describe('verifyExport', () => {
 });
 
 it.each([1, 2 ** 23])(
-  'does not revert later rows in a retry (chunks of %i bytes)',
+  'a retried import does not overwrite later rows with earlier ones (chunks of %i bytes)',
   async (importChunkBytes) => {
     setThresholds({ importChunkBytes });
     const body = fileOf([
@@ -261,7 +264,7 @@ it.each([1, 2 ** 23])(
 );
 
 it.each([1, 2 ** 23])(
-  'does not revert a row that superseded a dependent row in a retry (chunks of %i bytes)',
+  'a retried import keeps the last row for a key whose earlier row had an owner key (chunks of %i bytes)',
   async (importChunkBytes) => {
     setThresholds({ importChunkBytes });
     const body = fileOf([
@@ -280,7 +283,7 @@ it.each([1, 2 ** 23])(
   },
 );
 
-it('an import replaces keys that differ from the file only in their kind of expiry', async () => {
+it('an import with onConflict=overwrite replaces a key that has the same value but a different TTL or owner key', async () => {
   const kinds = [{}, { ttl: 600 }, { owner: '{t}a' }, { owner: '{t}b' }];
   await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));
   for (const before of kinds)
@@ -292,7 +295,7 @@ it('an import replaces keys that differ from the file only in their kind of expi
     }
 });
 
-it('verification reports a dependent key as different from the file if it has lost its owner key', async () => {
+it('verifyExport reports a key as different if it has an owner key in the file but none in the cluster', async () => {
   const rows = [
     { key: '{t}o', value: '' },
     ...['{t}a', '{t}b'].map((key) => ({ key, value: '', owner: '{t}o' })),

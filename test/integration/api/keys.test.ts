@@ -51,7 +51,7 @@ describe('PUT', () => {
     expect([got.status, (await got.arrayBuffer()).byteLength]).toEqual([200, 0]);
   });
 
-  it('replays the response to a retry, and rejects reuse of the idempotency key for another request', async () => {
+  it('returns the original response to a retry with the same Idempotency-Key, and 422 if the request differs', async () => {
     const first = await put('x', { 'Idempotency-Key': `order ${key}` });
     expect(first.headers.get('Idempotency-Replayed')).toBeNull();
     const second = await put('x', { 'Idempotency-Key': `order ${key}` });
@@ -105,7 +105,7 @@ describe('GET and HEAD', () => {
     }
   });
 
-  it('pass on the consistency options, and report the staleness of an eventual read', async () => {
+  it('honor the `consistency` and `minVersion` parameters, and report the staleness of an eventually consistent read', async () => {
     await put('value');
     const eventual = await request('GET', {}, '?consistency=eventual');
     expect(eventual.headers.get('Kvorum-Stale-Ms')).toBe('2');

@@ -200,13 +200,13 @@ describe('a key listing', () => {
     expect((await keys(`${level}&reverse=true&after=logs/b/`)).keys).toEqual([{ prefix: 'logs/a/' }]);
   });
 
-  it('continues to the next page after a common prefix that sorts before the start of the range', async () => {
+  it('paginates correctly when the first result is a common prefix that sorts before the `start` parameter', async () => {
     const range = 'start=logs/b&end=users/2&delimiter=/&limit=1';
     expect(await keys(range)).toEqual({ keys: [{ prefix: 'logs/' }], nextAfter: 'logs/' });
     expect((await keys(`${range}&after=logs/`)).keys).toEqual([{ prefix: 'users/' }]);
   });
 
-  it('counts keys, lists a range, and lists all keys', async () => {
+  it('supports counting keys, listing a key range and listing all keys', async () => {
     expect(await keys('prefix=logs/&count=true')).toEqual({ count: 4 });
     expect((await keys('start=logs/b&end=users/2')).keys.map(({ key }) => key)).toEqual([
       'logs/b/1',
@@ -234,7 +234,7 @@ describe('a key listing', () => {
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
   });
 
-  it('fails without a quorum, and a range delete without a range is rejected', async () => {
+  it('fails without a quorum, while a DELETE on the same endpoint is rejected if it specifies no range', async () => {
     api.store.rejection = 'noQuorum';
     expect((await parseProblem('GET', '/v1/keys', await api.fetch('/v1/keys'))).code).toBe('no-quorum');
     const removal = await api.fetch('/v1/keys', { method: 'DELETE' });
@@ -242,13 +242,13 @@ describe('a key listing', () => {
   });
 });
 
-describe('export and import', () => {
+describe('the export and import API', () => {
   const load = (body: string | ReadableStream, query = '') =>
     api.fetch(`/v1/import${query}`, { method: 'PUT', body, duplex: 'half' });
   const rejected = async (body: string, query = '') =>
     parseProblem('PUT', '/v1/import', await load(body, query));
 
-  it('round-trip all values and content types', async () => {
+  it('round-trips all values and content types', async () => {
     const operations = Array.from({ length: 900 }, (_, at) => put(`k${at}`, 'v'.repeat(3_000)));
     await results([...operations, { op: 'put', key: 'raw', valueBase64: '/w==', contentType: 'image/png' }]);
     const before = new Map(api.store.rows);
@@ -266,7 +266,7 @@ describe('export and import', () => {
     expect(contents(api.store.rows).sort()).toEqual(contents(before).sort());
   });
 
-  it('reject a truncated or malformed file without storing any rows', async () => {
+  it('rejects a truncated or malformed file without storing any rows', async () => {
     const row = (key: string) => `{"key":"${key}","value":"x"}\n`;
     const files = {
       'without the last line': [row('a') + row('b'), 'ends after 2 rows'],
@@ -284,7 +284,7 @@ describe('export and import', () => {
     }
   });
 
-  it('accept a partial file with deletions, in which the last row of a key wins', async () => {
+  it('applies the deletions in an import file, and keeps the last row if a key appears twice', async () => {
     await results([put('gone')]);
     const rows = ['{"key":"a","value":"1"}', '', '{"key":"gone","deleted":true}', '{"key":"a","value":"2"}'];
     const reply = await load(rows.join('\n'), '?partial=true');
@@ -294,7 +294,7 @@ describe('export and import', () => {
     expect(await rejected('', '?part=true')).toMatchObject({ code: 'unknown-parameter' });
   });
 
-  it('restore missing keys, and replace existing ones only on request', async () => {
+  it('imports missing keys, and overwrites existing keys only on request', async () => {
     await results([put('same', '1'), put('other', 'new')]);
     const rows = ['same', 'other', 'gone', 'ends'].map((key) =>
       JSON.stringify({ key, value: '1', ...(key === 'ends' ? { ttl: 60 } : {}) }),
@@ -325,7 +325,7 @@ describe('export and import', () => {
     expect(deletion.detail).toContain('cannot be combined with onConflict');
   });
 
-  it('attach dependent keys to their owner key, and count those whose owner is missing', async () => {
+  it('skips and counts rows whose owner key does not exist when onConflict=skip is set', async () => {
     const rows = [
       { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
       { key: '{w7}:alive', value: '1', ttl: 60 },
@@ -340,7 +340,7 @@ describe('export and import', () => {
     expect(untied.detail).toContain('same {tag}');
   });
 
-  it('reject a row whose owner is missing, but accept one that precedes its owner', async () => {
+  it('accepts a row that appears before its owner key in the file, but rejects a row whose owner key does not exist', async () => {
     const rows = [
       { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
       { key: '{w8}:job', value: '1', owner: '{w8}:alive' },
@@ -351,7 +351,7 @@ describe('export and import', () => {
     expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
   });
 
-  it('keep the last row of a key when an earlier row is retried', async () => {
+  it('does not overwrite the last row for a key with an earlier row that had to wait for its owner key', async () => {
     const rows = [
       { key: '{w9}:job', value: 'first', owner: '{w9}:alive' },
       { key: '{w9}:job', value: 'last' },
@@ -363,7 +363,7 @@ describe('export and import', () => {
     expect(await (await api.fetch('/v1/kv?key=%7Bw9%7D:job')).text()).toBe('last');
   });
 
-  it('stream a body of any length, and report the rows stored before an invalid line', async () => {
+  it('reports how many rows were already stored when a large streamed import reaches an invalid line', async () => {
     const value = 'v'.repeat(1024 * 1024);
     let sent = 0;
     const body = new ReadableStream({
@@ -382,7 +382,7 @@ describe('export and import', () => {
 });
 
 describe('the retry of a batch that writes a key several times', () => {
-  it('repeats the results of writes that changed nothing', async () => {
+  it('returns the original 404 and 412 results for writes that had no effect the first time', async () => {
     const operations = [
       { op: 'delete', key: 'a' },
       { op: 'put', key: 'a', value: 'first', ifMatch: '*', ttl: 60 },
@@ -395,7 +395,7 @@ describe('the retry of a batch that writes a key several times', () => {
     }
   });
 
-  it('does not apply a put whose owner key was missing in the first attempt', async () => {
+  it('does not apply a put that originally failed because its owner key was missing, even if that key now exists', async () => {
     const operations = [{ ...put('{t}a', 'first'), owner: '{t}owner' }, put('{t}a', 'last')];
     const headers = { 'Idempotency-Key': 'no-owner' };
     expect((await results(operations, headers)).statuses).toEqual([412, 201]);
@@ -404,7 +404,7 @@ describe('the retry of a batch that writes a key several times', () => {
     expect((await results([{ op: 'get', key: '{t}a' }])).all[0]?.value).toBe('last');
   });
 
-  it('keeps the order of the writes after a failure', async () => {
+  it('applies the writes in their original order after the first request timed out', async () => {
     const operations = ['first', 'last'].map((value) => ({ op: 'put', key: 'a', value }));
     jest
       .spyOn(api.store, 'write')

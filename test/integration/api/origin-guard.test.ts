@@ -73,7 +73,7 @@ describe('a browser request', () => {
   });
 });
 
-describe('pages of an allowed origin', () => {
+describe('CORS with a list of allowed origins', () => {
   const page = 'https://app.test';
   let open: RunningApi;
   beforeAll(async () => {
@@ -85,7 +85,7 @@ describe('pages of an allowed origin', () => {
     ['/v1/kv?key=a', 'GET, HEAD, PUT, POST, DELETE'],
     ['/v1/kv/a', 'GET, HEAD, PUT, POST, DELETE'],
     ['/v1/status', 'GET, HEAD'],
-  ])('get a preflight response for %s that allows %s', async (path, methods) => {
+  ])('responds to a preflight request for %s by allowing %s', async (path, methods) => {
     const preflight = {
       Origin: page,
       'Access-Control-Request-Method': 'GET',
@@ -100,7 +100,7 @@ describe('pages of an allowed origin', () => {
     });
   });
 
-  it('can read every response and its headers, including errors', async () => {
+  it('lets an allowed origin read every response and its headers, including errors', async () => {
     const shared = {
       'access-control-allow-origin': page,
       'access-control-expose-headers': '*',
@@ -120,7 +120,7 @@ describe('pages of an allowed origin', () => {
     }
   });
 
-  it('are the only ones that get cross-origin access', async () => {
+  it('rejects cross-origin requests from any other origin with 403', async () => {
     for (const method of ['OPTIONS', 'PUT', 'GET']) {
       const response = await send(method, '/v1/kv/a', { Origin: 'https://app.test.evil' }, open);
       expect([response.status, response.headers['access-control-allow-origin']]).toEqual([403, undefined]);

@@ -75,7 +75,7 @@ describe('a job queue', () => {
     expect(api.store.rows.size).toBe(1);
   });
 
-  it('returns the same job to a retried claim while the claim is still valid', async () => {
+  it('returns the same job when a claim request is retried, as long as the claim has not expired', async () => {
     await enqueue('x');
     const name = { 'Idempotency-Key': 'mine' };
     const job = await claim('prefix={jobs}/', name);
@@ -87,7 +87,7 @@ describe('a job queue', () => {
     });
   });
 
-  it('does not return a job of another queue to a retry with a forged checksum', async () => {
+  it('rejects an idempotency key that is reused for another queue, even if the request checksums collide', async () => {
     await enqueue('x');
     const name = { 'Idempotency-Key': 'theirs' };
     await claim('prefix={jobs}/', name);
@@ -200,7 +200,7 @@ describe('a job queue', () => {
   });
 });
 
-describe('job retries', () => {
+describe('the job queue API for retries and dead letters', () => {
   async function bodyOf(path: string, response: Response): Promise<Record<string, string>> {
     return JSON.parse(Buffer.from(await validateResponse('POST', path, response)).toString()) as Record<
       string,
@@ -215,7 +215,7 @@ describe('job retries', () => {
     bodyOf(kvPath, await post(`/v1/kv/${key}?release=${mode}`, { 'If-Match': `"${version}"`, ...headers }));
   const twice = 'prefix={jobs}/&maxAttempts=2&retryAfter=0';
 
-  it('dead-letter a job after its last attempt, and redrive it only once per idempotency key', async () => {
+  it('moves a job to the dead-letter queue after its last delivery attempt, and redrives it once per idempotency key', async () => {
     const key = await keyOf(await enqueue('poison', { 'Content-Type': 'text/plain' }));
     await release(await claim(twice), 'cancel');
     expect(await release(await claim(twice), 'backoff')).not.toHaveProperty('deadLettered');
@@ -240,7 +240,7 @@ describe('job retries', () => {
     expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
   });
 
-  it('require an upgraded primary only for requests that release 0.2.0 would misinterpret', async () => {
+  it('requires an upgraded primary only for requests that release 0.2.0 would misinterpret, such as delayed jobs', async () => {
     const job = { op: 'enqueue', key: '{jobs}/', value: 'x' };
     const transact = (...writes: object[]) => post('/v1/txn', {}, JSON.stringify({ do: writes }));
     await enqueue('x');
@@ -255,7 +255,7 @@ describe('job retries', () => {
   });
 });
 
-describe('a blocking request to claim a job', () => {
+describe('a long poll that waits to claim a job from a queue', () => {
   const waiting = 'prefix={jobs}/&wait=60';
   const appended = (isClaimed = false) => {
     const version = { epoch: 3, seq: 1 };
@@ -277,7 +277,7 @@ describe('a blocking request to claim a job', () => {
     }
   }
 
-  it('delivers one new job to each waiting client, and ignores changes to claimed jobs', async () => {
+  it('delivers exactly one newly enqueued job to each waiting client', async () => {
     const replies = [claim(waiting), claim(waiting)];
     const { sink } = await watching();
     while (api.store.writes.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
@@ -291,7 +291,7 @@ describe('a blocking request to claim a job', () => {
     expect(api.store.watches.map(({ isStopped }) => isStopped)).toEqual([true]);
   });
 
-  it('returns the job of a retried claim without waiting behind other clients', async () => {
+  it('immediately returns the already claimed job when it is retried, even while other clients are waiting', async () => {
     const key = await keyOf(await enqueue('a'));
     const headers = { 'Idempotency-Key': 'retried-claim' };
     expect((await claim(waiting, headers)).key).toBe(key);
@@ -302,7 +302,7 @@ describe('a blocking request to claim a job', () => {
     expect((await other).status).toBe(204);
   });
 
-  it('restarts its watch after a gap, and finds a job that arrived before the watch started', async () => {
+  it('restarts its internal watch after missing events, and finds a job that was enqueued in the meantime', async () => {
     const reply = claim(waiting);
     const { sink } = await watching();
     sink.gone();
@@ -312,7 +312,7 @@ describe('a blocking request to claim a job', () => {
     expect((await reply).key).toBe(key);
   });
 
-  it('returns no job when the wait times out or the watch is closed', async () => {
+  it('returns no job when the wait times out or its internal watch is closed', async () => {
     const late = await request('prefix={jobs}/&wait=1');
     expect(late.headers.get('Kvorum-Waited-Seconds')).toMatch(/^\d+\.\d{3}$/);
     expect((await jobIn(late)).status).toBe(204);

@@ -67,7 +67,7 @@ it('a worker explains why it rejects a ServiceAccount token', async () => {
   expect(api.store.writes).toEqual([]);
 });
 
-it('a worker accepts a token once it becomes valid, even if it was rejected as too early', async () => {
+it('a worker accepts a token once its `nbf` (not before) time has passed, even if it rejected the token earlier', async () => {
   const token = await tokenIssuer.token('shop/cart', { nbf: Math.floor(wall / 1_000) + 15 });
   const early = await put('shop/1', token);
   expect([early.status, await detailOf(early)]).toEqual([401, expect.stringContaining('nbf')]);

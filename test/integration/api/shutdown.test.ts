@@ -64,11 +64,14 @@ describe('an export during shutdown', () => {
     await closed;
   });
 
-  it.each(['1.1', '1.0'])('is a transfer error for an HTTP/%s client otherwise', async (version) => {
-    const connection = await startExport(version);
-    const failed = once(connection.socket, 'error');
-    await api.api.close(200);
-    expect(await failed).toMatchObject([{ code: 'ECONNRESET' }]);
-    expect(connection.received).not.toMatch(/\r\n0\r\n\r\n$/);
-  });
+  it.each(['1.1', '1.0'])(
+    'fails with a connection reset for an HTTP/%s client if it cannot complete before the timeout',
+    async (version) => {
+      const connection = await startExport(version);
+      const failed = once(connection.socket, 'error');
+      await api.api.close(200);
+      expect(await failed).toMatchObject([{ code: 'ECONNRESET' }]);
+      expect(connection.received).not.toMatch(/\r\n0\r\n\r\n$/);
+    },
+  );
 });

@@ -31,7 +31,7 @@ describe('status endpoints', () => {
     expect(await read('/v1/ring')).toEqual(api.ring);
   });
 
-  it("return the cluster status from this worker's perspective", async () => {
+  it('return the cluster status as seen by the worker that serves the request', async () => {
     const ring = api.ring;
     if (ring !== null)
       ring.members = {
@@ -53,7 +53,7 @@ describe('status endpoints', () => {
     });
   });
 
-  it('count a partition with a stalled reconfiguration as unavailable', async () => {
+  it('count a partition as unavailable if its replica reconfiguration has been pending for too long', async () => {
     const [record] = api.ring?.partitions ?? [];
     if (record === undefined) throw new Error('no partition');
     record.attempt = record.epoch + 1;
@@ -122,7 +122,7 @@ describe('status endpoints', () => {
     expect(slots.reduce((sum, { failed }) => sum + failed, 0)).toBe(3);
   });
 
-  it('explain a key given in the query, without normalizing it', async () => {
+  it('report the placement of a key given as a query parameter, without normalizing path segments such as ".."', async () => {
     for (const key of ['..', 'a/../b', 'a+b c'])
       expect(await read('/v1/explain', `/v1/explain?key=${encodeURIComponent(key)}`)).toMatchObject({ key });
     for (const path of ['/v1/explain', '/v1/explain?key=', '/v1/explain/a?key=a'])
@@ -222,7 +222,7 @@ describe('methods', () => {
   const others = [...dataRoutes.map(({ path }) => path), '/v1/import'];
   const paths = Object.keys(openApiDocument.paths).filter((path) => !others.includes(path));
 
-  it.each(paths)('of %s are GET and HEAD', async (path) => {
+  it.each(paths)('allowed for %s are only GET and HEAD', async (path) => {
     const query = path === '/v1/explain' ? '?key=a' : '';
     const head = await api.fetch(`${path}${query}`, { method: 'HEAD' });
     expect([head.status, await head.text()]).toEqual([200, '']);

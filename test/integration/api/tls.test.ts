@@ -106,7 +106,7 @@ describe('clients of a worker with TLS', () => {
     );
   });
 
-  it('are disconnected when they do not read', async () => {
+  it('are disconnected when they stop reading responses', async () => {
     const { api } = await started('optional', { httpLimits: { writeMs: 200 } });
     await api.put('big', 'v'.repeat(1_000_000));
     const socket = await secured(api);
@@ -204,7 +204,7 @@ describe('requests between cluster processes', () => {
   });
 });
 
-describe('a request from the loopback interface, with the loopback bypass enabled', () => {
+describe('a request from localhost when unauthenticated loopback access is enabled', () => {
   it('requires neither TLS nor authentication, unless the request was proxied', async () => {
     const { api } = await started('required', { loopbackBypass: new LoopbackBypass(true) });
     expect(await plainStatus(api)).toBe(404);
@@ -215,7 +215,7 @@ describe('a request from the loopback interface, with the loopback bypass enable
     }
   });
 
-  it('gets no bypass if it is cross-origin, even from an allowed origin', async () => {
+  it('still requires authentication if it is a cross-origin browser request, even from an allowed origin', async () => {
     const audit = { level: 'none', append: () => undefined } as const;
     const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });

@@ -110,11 +110,14 @@ describe('a transaction', () => {
     [{ read: ['a', ''] }, 'read 1: must not be empty'],
     [{ read: 'a' }, 'the body: read must be a JSON array'],
     [{ read: Array(1_001).fill(0) }, 'the body: read has 1001 items'],
-  ])('names the position and the field of an error (%#)', async (body, message) => {
-    expect((await parseProblem('POST', '/v1/txn', await transact(body))).detail).toContain(message);
-  });
+  ])(
+    'that is invalid gets an error that names the operation index and the field (%#)',
+    async (body, message) => {
+      expect((await parseProblem('POST', '/v1/txn', await transact(body))).detail).toContain(message);
+    },
+  );
 
-  it('treats null as an absent list or bound', async () => {
+  it('treats null in the `if`, `read`, `min` and `max` fields as if the field were omitted', async () => {
     const body = { if: null, do: [{ op: 'increment', key: 'a', by: 1, min: null, max: null }], read: null };
     expect(await done(body)).toMatchObject({ incrementResults: [1] });
   });

@@ -70,7 +70,7 @@ describe('a TTL renewal', () => {
     expect(api.store.rows).toEqual(before);
   });
 
-  it('fails for a claimed job that has since been overwritten', async () => {
+  it('fails with 412 for a queue job that was overwritten after it was claimed', async () => {
     await send('POST', keyTarget('{q}/', 'enqueue'), 'job');
     const { key = '' } = await send('POST', '/v1/claim?prefix={q}/&ttl=600', null);
     expect((await renew(key, 5)).claimExpiresIn).toBeGreaterThan(500);
@@ -78,7 +78,7 @@ describe('a TTL renewal', () => {
     expect([(await renew(key, 5)).status, await ttlOf(key)]).toEqual([412, null]);
   });
 
-  it('makes a permanent key expire if `renewal-only-extends` is disabled', async () => {
+  it('wrongly adds a TTL to a non-expiring key when the safety rule renewal-only-extends is disabled', async () => {
     disableRule('renewal-only-extends');
     await put('a');
     await renew('a', 5);
@@ -91,14 +91,14 @@ describe('a TTL renewal', () => {
     expect((await renew('a', 2_000)).expiresIn).toBe(2_000);
   });
 
-  it('returns the version of a key with a large value when it is retried', async () => {
+  it('returns the same response when it is retried, even for a key with a large value', async () => {
     const { version } = await put('a', 'ttl=600', {}, 'x'.repeat(100_000));
     const first = await renew('a', 700, { 'Idempotency-Key': 'large' });
     expect(first).toMatchObject({ status: 200, version });
     expect(await renew('a', 700, { 'Idempotency-Key': 'large' })).toEqual(first);
   });
 
-  it('does not copy the stored value into the replication log, and neither does a put with a TTL', async () => {
+  it('does not copy the existing value of the key into the replication log', async () => {
     await put('a', 'ttl=600', {}, 'x'.repeat(50_000));
     const logged = api.store.logBytes;
     await renew('a', 700);
@@ -116,19 +116,19 @@ describe('a retried put with a TTL', () => {
     return [first, await put('a', 'ttl=600', headers)];
   }
 
-  it('returns its first result after another client has overwritten the key', async () => {
+  it('returns the original result even if another client has since overwritten the key', async () => {
     for (const condition of [{}, { 'If-Match': '*' }] as Headers[]) {
       const [first, retry] = await retryAfterOverwrite(`overwritten ${JSON.stringify(condition)}`, condition);
       expect([first.status < 300, retry, await ttlOf('a')]).toEqual([true, first, null]);
     }
   });
 
-  it('fails if `retry-returns-first-result` is disabled', async () => {
+  it('wrongly returns 409 when the safety rule retry-returns-first-result is disabled', async () => {
     disableRule('retry-returns-first-result');
     expect((await retryAfterOverwrite('disabled'))[1].status).toBe(409);
   });
 
-  it('does not report a lock that has since been lost as acquired, nor the put as never applied', async () => {
+  it('returns 409 ttl-expired if the put had acquired a lock that another client has since overwritten', async () => {
     const [, retry] = await retryAfterOverwrite('lost', { 'If-None-Match': '*' });
     expect(retry).toMatchObject({ status: 409, code: 'ttl-expired', applied: 'unknown' });
     const lock = () =>
@@ -138,7 +138,7 @@ describe('a retried put with a TTL', () => {
     expect((await lock()).results).toMatchObject([{ status: 409, code: 'ttl-expired' }]);
   });
 
-  it('restarts the TTL of a lock that is still held', async () => {
+  it('restarts the TTL if the put had acquired a lock that the client still holds', async () => {
     const acquire = () => put('lock', 'ttl=600', { 'If-None-Match': '*', 'Idempotency-Key': 'held' });
     const first = await acquire();
     const later = Date.now() + 300_000;
@@ -175,7 +175,7 @@ const writers: Record<
 };
 
 describe.each(Object.entries(writers))('%s', (_name, write) => {
-  it('sets, keeps and removes the TTL of a key', async () => {
+  it('sets the TTL of a key, keeps it with ttl=keep, and removes it if no TTL is given', async () => {
     for (const ttl of [65.33405467916734, 'keep'] as const) {
       expect(await write('a', { ttl })).toBeLessThan(300);
       expect(await ttlOf('a')).toBeGreaterThan(30);
@@ -184,7 +184,7 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     expect(await ttlOf('a')).toBeNull();
   });
 
-  it('fails if the key whose TTL should be kept, or the owner key, does not exist', async () => {
+  it('fails with 412 if ttl=keep is given for a missing key, or if the specified owner key does not exist', async () => {
     expect([await write('{t}a', { ttl: 'keep' }), await write('{t}a', { owner: '{t}b' })]).toEqual([
       412, 412,
     ]);
@@ -217,7 +217,7 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     expect([await write('{t}a', options), api.store.writes]).toEqual([400, []]);
   });
 
-  it('propagates the traceparent header and counts as a write on the status page', async () => {
+  it('propagates the traceparent header and is included in the write latency statistics', async () => {
     const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
     const acknowledged = jest.spyOn(api.latency, 'acknowledged');
     await write('a', { ttl: 60 }, { traceparent });
@@ -237,7 +237,7 @@ describe('a transaction', () => {
     expect((await txn({ do: writes })).incrementResults).toEqual([6]);
   });
 
-  it('returns its increment results to a retry even if its read results were too large to store', async () => {
+  it('returns the original increment results when retried, even if its read results were too large to keep for the retry', async () => {
     await put('{t}large', '', {}, 'x'.repeat(100_000));
     const run = () =>
       txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
@@ -245,7 +245,7 @@ describe('a transaction', () => {
     expect(await run()).toEqual({ status: 200, version, incrementResults: [7], rows: [], truncated: true });
   });
 
-  it('cannot attach a dependent key to an owner key that the same transaction deletes', async () => {
+  it('fails with 412 if it makes a key depend on an owner key that it also deletes', async () => {
     await put('{t}owner');
     const writes = [
       { op: 'put', key: '{t}a', value: '', owner: '{t}owner' },
@@ -254,7 +254,7 @@ describe('a transaction', () => {
     expect([(await txn({ do: writes })).status, [...api.store.rows.keys()]]).toEqual([412, ['{t}owner']]);
   });
 
-  it('counts a put with a TTL as two operations', async () => {
+  it('counts a put with a TTL as two operations toward the limit of 1,000', async () => {
     const writes = (length: number) =>
       Array.from({ length }, (_, at) => ({ op: 'put', key: `{t}${at}`, value: '', ttl: 60 }));
     expect([(await txn({ do: writes(501) })).status, (await txn({ do: writes(500) })).status]).toEqual([

@@ -104,7 +104,7 @@ describe('a watch stream', () => {
     while (!watching.isStopped) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('starts with the initial state, and skips changes that it already includes', async () => {
+  it('first sends the current keys if initial=true, and then only changes that are newer than those keys', async () => {
     for (const name of ['a', 'b', 'c']) await api.put(name, `first ${name}`);
     api.store.positions = new Map([[0, { epoch: 3, seq: 0 }]]);
     const [events, watching] = await open('prefix=&initial=true&values=true');
@@ -136,24 +136,27 @@ describe('a watch stream', () => {
     await events.close();
   });
 
-  it.each(['since', 'Last-Event-ID'])('resets an initial watch whose %s was compacted', async (source) => {
-    await api.put('a', '1');
-    const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
-    const response = await Promise.all([
-      source === 'since'
-        ? api.fetch(`/v1/watch?key=a&initial=true&since=${cursor}`)
-        : api.fetch('/v1/watch?key=a&initial=true', { headers: { [source]: cursor } }),
-      waitForWatch().then(({ sink }) => sink.gone()),
-    ]);
-    const events = new Events(response[0]);
-    const { event, id = '' } = await events.next();
-    expect(event).toBe('reset');
-    // A client that is disconnected before `synced` is reset again.
-    expect(parseCursor(id, api.store.ring().clusterId, 1)).toBe('elsewhere');
-    (await waitForWatch(2)).sink.live();
-    expect(await events.next()).toMatchObject({ event: 'put', data: { key: 'a' } });
-    await events.close();
-  });
+  it.each(['since', 'Last-Event-ID'])(
+    'with initial=true starts over if the cursor in %s was compacted',
+    async (source) => {
+      await api.put('a', '1');
+      const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
+      const response = await Promise.all([
+        source === 'since'
+          ? api.fetch(`/v1/watch?key=a&initial=true&since=${cursor}`)
+          : api.fetch('/v1/watch?key=a&initial=true', { headers: { [source]: cursor } }),
+        waitForWatch().then(({ sink }) => sink.gone()),
+      ]);
+      const events = new Events(response[0]);
+      const { event, id = '' } = await events.next();
+      expect(event).toBe('reset');
+      // A client that is disconnected before `synced` is reset again.
+      expect(parseCursor(id, api.store.ring().clusterId, 1)).toBe('elsewhere');
+      (await waitForWatch(2)).sink.live();
+      expect(await events.next()).toMatchObject({ event: 'put', data: { key: 'a' } });
+      await events.close();
+    },
+  );
 
   it('reports a gap in the change history to the client and closes', async () => {
     const [events, { sink }] = await open('key=a');
@@ -204,7 +207,7 @@ describe('a watch stream', () => {
   });
 });
 
-describe('a long poll', () => {
+describe('a long poll for key changes', () => {
   const json = async (response: Response) =>
     JSON.parse(new TextDecoder().decode(await validateResponse('GET', '/v1/watch', response))) as unknown;
 
@@ -227,7 +230,7 @@ describe('a long poll', () => {
     expect(await json(await concurrent)).toMatchObject({ changes: [], cursor: expect.any(String) });
   });
 
-  it('fails instead of reporting no changes when the primaries have not confirmed that there are none', async () => {
+  it('returns 503 instead of an empty result when the partition has no quorum', async () => {
     const cursor = formatCursor('test', 1, new Map([[0, { epoch: 3, seq: 1 }]]));
     api.store.rejection = 'noQuorum';
     const { status } = await api.fetch(`/v1/watch?prefix=a&wait=1&since=${cursor}`);

@@ -48,7 +48,7 @@ describe('the request rate limit', () => {
     expectAdmitted(request, secured.limitedToken({ requestsPerSecond: 3 }), 3),
   );
 
-  it('counts each request once in observe mode, and rejects none', async () => {
+  it('in permissive mode counts the requests that exceed the limit, but rejects none', async () => {
     const token = secured.limitedToken({ requestsPerSecond: 3 }, 'permissive');
     await expectAdmitted({ method: 'POST', target: '/v1/txn', body: '{"read":["a"]}' }, token, 10);
     expect(secured.gate.permissiveDenials.limited).toBe(7);
@@ -56,7 +56,7 @@ describe('the request rate limit', () => {
 });
 
 describe('the byte rate limit', () => {
-  it('bounds uploads whose headers were all admitted before any body arrived', async () => {
+  it('is enforced for concurrent uploads that all send their headers before any body', async () => {
     const token = secured.limitedToken({ bytesPerSecond: 1_000 });
     const head = serialize(
       { ...put, body: '', headers: { 'Content-Length': '600', Expect: '100-continue' } },
@@ -99,7 +99,7 @@ describe('the byte rate limit', () => {
 });
 
 describe('the audit log', () => {
-  it('names the client of a write whose token was revoked before it completed', async () => {
+  it('records the identity of the client for a write, even if its token is revoked while the write is in flight', async () => {
     secured.pausedWrites = [];
     const response = secured.send(put, secured.limitedToken({}));
     await until(() => secured.pausedWrites?.length === 1);
@@ -132,7 +132,7 @@ it('an import does not store its buffered rows after its token is revoked', asyn
   expect(secured.store.writes).toEqual([]);
 });
 
-it('a write whose owner key is missing does not reveal the row that a primary of an older release returns', () => {
+it('the 412 response for a missing owner key does not leak stored values, even if an older primary returns them', () => {
   const row = { key: Buffer.from('a'), version: { epoch: 3, seq: 1 }, contentType: '' };
   const rows = [{ ...row, value: Buffer.from('canary') }];
   const outcome = {

@@ -83,7 +83,7 @@ afterAll(async () => {
 describe.each([
   ['local', local, [...views, ...backupViews], [startBackup]],
   ['Kubernetes', kubernetes, views, []],
-] as const)('in %s mode', (_mode, controller, readOnly, mutations) => {
+] as const)('controller authorization in %s mode', (_mode, controller, readOnly, mutations) => {
   const entries = [...readOnly, ...mutations];
 
   it('the authorization test matrix has an entry for every controller route', () => {
@@ -118,23 +118,23 @@ describe.each(['the configured target', 'a directory'])('a backup to %s', (desti
   }
   const unreachable = 'http://127.0.0.1:1';
 
-  it('is rejected without read permission for all keys', async () => {
+  it('a backup request is rejected unless the caller has read permission for all keys', async () => {
     for (const { name, token, permissions } of callers) {
       const expected = { name, status: permissions === null ? 401 : 403, started: 0 };
       expect({ name, ...(await attempt([secured.api.url('')], token)) }).toEqual(expected);
     }
   });
 
-  it('is started and logged if the caller may read all keys, even if a worker is down', async () => {
+  it('a backup request from a caller that may read all keys is accepted and logged, even if a worker is down', async () => {
     expect(await attempt([unreachable, secured.api.url('')], admin)).toEqual({ status: 202, started: 1 });
     expect(logLines.at(-1)).toContain('"subject":"admin via the token');
   });
 
-  it('needs no token without access control', async () => {
+  it('a backup request needs no token when access control is disabled', async () => {
     expect(await attempt([open.url('')], null)).toEqual({ status: 202, started: 1 });
   });
 
-  it('is rejected if no worker can authorize it', async () => {
+  it('a backup request fails with 503 if no worker is available to check the caller’s permissions', async () => {
     for (const workers of [[], [unreachable]])
       expect(await attempt(workers, admin)).toEqual({ status: 503, started: 0 });
   });

@@ -78,8 +78,8 @@ async function acceptedParameters(method: string, path: string): Promise<string[
   return names.filter((name) => name !== 'key' || !path.includes('{key}'));
 }
 
-describe('the authorization test matrix has an entry', () => {
-  it.each(operations)('for every option of $method $path', async (operation) => {
+describe('the authorization test matrix', () => {
+  it.each(operations)('covers every option of $method $path', async (operation) => {
     const { method, path, parameters, requestBody, own } = operation;
     const options = [
       ...parameters.map(({ name }) => name),
@@ -91,13 +91,13 @@ describe('the authorization test matrix has an entry', () => {
     expect(options.filter((option) => !covered.has(option))).toEqual([]);
   });
 
-  it('for every route that Express serves', () => {
+  it('has an entry for every route that Express serves', () => {
     expect(routesWithoutEntry(createStatusApp({ authorizer: null } as StatusAppOptions), entries)).toEqual(
       [],
     );
   });
 
-  it('for every HTTP method that a worker accepts', async () => {
+  it('has an entry for every HTTP method that a worker accepts', async () => {
     const routeOf = (entry: Entry) => pathOf(entry).replace(/^(\/v1\/\w+\/).+/, '$1k');
     const known = new Set(entries.map((entry) => `${entry.method} ${routeOf(entry)}`));
     for (const target of new Set(entries.map(routeOf)))
@@ -163,7 +163,7 @@ async function checkDisconnect(entry: Entry): Promise<void> {
   expect((await secured.send(read, token)).status).toBe(429);
 }
 
-describe('every set of permissions', () => {
+describe('authorization tests for every set of permissions', () => {
   const titled = entries.map((entry) => {
     const { method, target, headers = {}, body = '' } = entry;
     return [[method, target, ...Object.entries(headers).flat(), body].join(' '), entry] as const;
@@ -181,7 +181,7 @@ describe('every set of permissions', () => {
     if (isApplied) await checkDisconnect(entry);
   });
 
-  it('is checked with a leak detector that finds the canary values in an administrator’s export', async () => {
+  it('use a data leak detector that works: it finds the planted secret values in an unrestricted export', async () => {
     secured.reset();
     const { text } = await secured.send({ method: 'GET', target: '/v1/export' }, admin);
     expect(findLeaks(text, [])).toEqual(['918273645', 'canary-b', 'canary-c']);

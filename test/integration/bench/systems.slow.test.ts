@@ -85,7 +85,7 @@ describe.each([kvorum, kvorumTls, etcd, redis])('$name', (system) => {
   });
 });
 
-it('the throughput benchmark fills every result row, verifies the written data and counts fsyncs on a majority of servers', async () => {
+it('a short run of the throughput benchmark produces complete results and counts at least two fsyncs per write', async () => {
   const harness = await createHarness();
   const durations = { duration: 0, warmUp: 0, settle: 0, idle: 0.2 };
   const options = { ...durations, against: installed, tls: false, clients: [1], rounds: 1, keys: 64 };
@@ -115,7 +115,7 @@ it('the throughput benchmark fills every result row, verifies the written data a
   }
 });
 
-itWith('etcd')('measures every API operation on both Kvorum and etcd', async () => {
+itWith('etcd')('the API benchmark measures every operation on both Kvorum and etcd', async () => {
   const harness = await createHarness();
   const options = { rounds: 1, duration: 0.3, warmUp: 0, keys: 2_000, watchers: 50 };
   const { tables } = await api.run(options, harness).finally(() => harness.close());

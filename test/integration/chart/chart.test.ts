@@ -192,7 +192,7 @@ describe('the KvorumCluster examples', () => {
     expect(validate.errors ?? []).toEqual([]);
   });
 
-  it('fail validation with an unknown field', () => {
+  it('fail schema validation when an unknown field is added', () => {
     const example = readYaml('manifests/examples/small.yaml') as KubernetesObject;
     expect(validate({ ...example, spec: { ...example.spec, replicas: 3 } })).toBe(false);
   });
@@ -204,14 +204,14 @@ describeWith('helm')('the rendered chart', () => {
     objects = template();
   });
 
-  it('passes helm lint, with the defaults and with each values file', () => {
+  it('the Helm chart passes helm lint with the default values and with each CI values file', () => {
     for (const options of [[], ...valuesFiles.map((file) => ['--values', path.join(chart, 'ci', file)])]) {
       const { status, stdout, stderr } = runHelm('lint', '--strict', chart, ...options);
       expect(`${status === 0 ? '' : stdout}${stderr.replace(/^.*level=.*$/gm, '').trim()}`).toBe('');
     }
   });
 
-  it('has stable object names and labels', () => {
+  it('the Helm chart renders the expected object names and labels', () => {
     expect(kindsAndNames(objects)).toEqual([
       'ClusterRole shop-kv-operator',
       'ClusterRoleBinding shop-kv-operator',
@@ -241,7 +241,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(withFile.map(({ kind }) => kind).sort()).toEqual(kindsWith[file]);
   });
 
-  it('applies the image values to the operator, the workers and the test pod', () => {
+  it('the Helm chart applies the image settings to the operator, the workers and the test pod', () => {
     const set = ['repository=r.example/k', 'tag=v9', 'pullPolicy=Always'].flatMap((value) => [
       '--set',
       `image.${value}`,
@@ -260,7 +260,7 @@ describeWith('helm')('the rendered chart', () => {
     ]);
   });
 
-  it('renders a KvorumCluster with only fields that the CRD defines', () => {
+  it('the Helm chart renders a KvorumCluster that has only fields defined in the CRD', () => {
     const definition = readYaml('charts/kvorum/crds/kvorumclusters.yaml') as {
       spec: {
         versions: { schema: { openAPIV3Schema: { properties: { spec: { properties: object } } } } }[];
@@ -274,7 +274,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(known).toEqual(expect.arrayContaining(Object.keys(cluster?.spec ?? { none: 0 })));
   });
 
-  it('renders valid KvorumAccess objects that workers can parse', () => {
+  it('the Helm chart renders valid KvorumAccess objects that workers can parse', () => {
     const everything = template('--values', path.join(chart, 'ci/everything-values.yaml'));
     const objects = everything.filter(({ kind }) => kind === 'KvorumAccess');
     expect(objects.map((object) => parseGrant(object))).toMatchObject([
@@ -290,7 +290,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(objects.map((object) => fits(object))).toEqual([true, true, true, true]);
   });
 
-  it('grants access to the namespace of the Helm release by default', () => {
+  it('the Helm chart grants the ServiceAccounts in the release namespace access to the cluster by default', () => {
     const own = (...options: string[]) =>
       template(...options).find(({ kind }) => kind === 'KvorumAccess')?.spec?.subjects;
     expect(own()).toEqual([{ serviceAccount: { namespace: 'shop', name: '*' } }]);
@@ -298,12 +298,12 @@ describeWith('helm')('the rendered chart', () => {
     expect(own('--is-upgrade')).toBeDefined();
   });
 
-  it('rejects plainStreams=true, and accepts the false that --reuse-values carries over', () => {
+  it('the Helm chart rejects the removed option plainStreams=true, but accepts plainStreams=false from older values', () => {
     expect(() => template('--set', 'cluster.plainStreams=true')).toThrow('no longer supported');
     expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
   });
 
-  it('requests no RBAC wildcards or unrelated Secrets, and no cluster-wide write access except to its own CRDs', () => {
+  it('the Helm chart gives the operator no RBAC wildcards, no unrelated Secrets, and cluster-wide write access only to its CRDs', () => {
     const roles = objects.filter(
       ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('-operator'),
     );
@@ -333,7 +333,7 @@ describeWith('helm')('the rendered chart', () => {
     }
   });
 
-  it('neither lets nor asks the operator to write CRDs if crds.manage is false', () => {
+  it('the Helm chart gives the operator read-only access to CRDs if crds.manage is false', () => {
     const rendered = template('--set', 'crds.manage=false');
     const rules = rendered.flatMap((object) => object.rules ?? []);
     const rule = rules.find(({ resources }) => resources?.includes('customresourcedefinitions'));
@@ -341,14 +341,14 @@ describeWith('helm')('the rendered chart', () => {
     expect(JSON.stringify(rendered)).toContain('{"name":"KVORUM_CRD_FILE","value":"none"}');
   });
 
-  it('renders monitoring objects only if their CRDs are installed', () => {
+  it('the Helm chart renders a ServiceMonitor and a PrometheusRule only if their CRDs are installed', () => {
     const kinds = new Set(objects.map(({ kind }) => kind));
     expect(kinds.has('ServiceMonitor') || kinds.has('PrometheusRule')).toBe(false);
     const known = new Set(template(...monitoring).map(({ kind }) => kind));
     expect(known.has('ServiceMonitor') && known.has('PrometheusRule')).toBe(true);
   });
 
-  it('has scrape annotations for a Prometheus without the Prometheus Operator', () => {
+  it('the Helm chart adds prometheus.io scrape annotations to the operator pod', () => {
     const annotations = (options: string[]) => {
       const deployment = template(...options).find(({ kind }) => kind === 'Deployment');
       return (deployment?.spec?.template as { metadata: { annotations: object } }).metadata.annotations;
@@ -359,7 +359,7 @@ describeWith('helm')('the rendered chart', () => {
     expect(annotations(off)).toMatchObject({ ...scraped, 'prometheus.io/scrape': 'false' });
   });
 
-  it('runs the operator and the test pod under the restricted Pod Security Standard', () => {
+  it('the Helm chart runs the operator and the test pod under the restricted Pod Security Standard', () => {
     const pods = [
       (objects.find(({ kind }) => kind === 'Deployment')?.spec?.template as { spec: object } | undefined)
         ?.spec,

@@ -73,10 +73,10 @@ describe('the standalone alerting rules', () => {
   });
 });
 
-describe('the kubectl example for monitoring', () => {
+describe('the example manifests for Prometheus and Grafana', () => {
   const files = readdirSync(example).filter((name) => name.endsWith('.yaml'));
 
-  it('lists exactly its own files in the kustomization', () => {
+  it('are all listed in their kustomization, which lists no other files', () => {
     const { resources, configMapGenerator } = parse(read('manifests/monitoring/kustomization.yaml')) as {
       resources: string[];
       configMapGenerator: { name: string; files: string[] }[];
@@ -89,7 +89,7 @@ describe('the kubectl example for monitoring', () => {
     expect(files.filter((file) => ![...resources, ...named, ...notForKubernetes].includes(file))).toEqual([]);
   });
 
-  it('runs Prometheus and Grafana unprivileged, with a read-only file system and minimal RBAC', () => {
+  it('run both unprivileged, with a read-only file system and minimal RBAC permissions', () => {
     const objects = files.flatMap((file) => documents(read(`manifests/monitoring/${file}`)));
     const deployments = objects.filter(({ kind }) => kind === 'Deployment');
     expect(deployments.map(({ metadata }) => metadata.name).sort()).toEqual(['grafana', 'prometheus']);
@@ -103,7 +103,7 @@ describe('the kubectl example for monitoring', () => {
     expect(role?.rules).toEqual([{ apiGroups: [''], resources: ['pods'], verbs: ['get', 'list', 'watch'] }]);
   });
 
-  it('adds the labels that the alerts and dashboards use', () => {
+  it('add the target labels that the alerts and dashboards use', () => {
     const scrape = parse(read('manifests/monitoring/scrape.yaml')) as {
       scrape_configs: { relabel_configs: { target_label?: string; source_labels: string[] }[] }[];
     };
@@ -131,7 +131,7 @@ describeWith('helm')('the chart with all options enabled', () => {
     expect(rulesIn(rules).map(({ alert }) => alert)).toEqual(rulesIn(plainRules).map(({ alert }) => alert));
   });
 
-  it('scopes the alerts to this release, and otherwise changes only the runbook URLs', () => {
+  it('the Helm chart restricts the alerting rules to its own namespace and cluster, and sets their runbook URLs', () => {
     const rules = rulesIn(only('PrometheusRule')?.spec as unknown as RulesFile);
     rulesIn(plainRules).forEach((plain, index) => {
       const rule = rules[index];
@@ -147,7 +147,7 @@ describeWith('helm')('the chart with all options enabled', () => {
     });
   });
 
-  it('renders a ServiceMonitor that scrapes each process once and labels it with the name that the controller uses', () => {
+  it('the Helm chart renders a ServiceMonitor that scrapes each pod once and uses the pod name as the instance label', () => {
     const spec = only('ServiceMonitor')?.spec as {
       selector: object;
       endpoints: { port: string; path: string; relabelings: Relabeling[] }[];
@@ -171,7 +171,7 @@ describeWith('helm')('the chart with all options enabled', () => {
     });
   });
 
-  it('renders the dashboards in a ConfigMap with the label for Grafana’s sidecar', () => {
+  it('the Helm chart renders the dashboards in a ConfigMap with the label that Grafana’s sidecar looks for', () => {
     const object = only('ConfigMap', 'kv-dashboards');
     expect(object?.metadata.labels).toMatchObject({ grafana_dashboard: '1' });
     const names = readdirSync(path.join(chart, 'dashboards'));
@@ -184,7 +184,7 @@ describeWith('helm')('the chart with all options enabled', () => {
     expect(JSON.stringify(object).length).toBeLessThan(262_144);
   });
 
-  it('renders no monitoring objects when they are disabled', () => {
+  it('the Helm chart renders no monitoring objects when monitoring is disabled', () => {
     const off = ['serviceMonitor', 'prometheusRule'].flatMap((name) => [
       '--set',
       `metrics.${name}.enabled=false`,

@@ -70,7 +70,7 @@ describeWith('helm')('renamed Helm values', () => {
     expect(access).toBeUndefined();
   });
 
-  it('are rejected if both names are set to different values', () => {
+  it('the Helm chart fails if a renamed value is set differently under its old and its new name', () => {
     expect(() => render({ clients: { localDoor: false, allowUnauthenticatedLoopback: true } })).toThrow(
       'cluster.clients.localDoor was renamed to cluster.clients.allowUnauthenticatedLoopback',
     );

@@ -124,7 +124,7 @@ it('the operator rejects an invalid KvorumAccess, reports the error in its statu
   expect(policyStatus(cluster, 'broken').message).toContain('spec.rules[0].keys[0]: "a*b" has a *');
 });
 
-it('the operator lists an ambiguous KvorumAccess in the access policy, so that workers report it, until it is removed', async () => {
+it('the operator rejects a KvorumAccess with an ambiguous key pattern, and reports it to the workers until it is deleted', async () => {
   const cluster = await created();
   allow(cluster, 'teams', { rules: [{ keys: ['{namespace}-*'], verbs: ['read'] }] });
   allow(cluster, 'revoked', { subjects: [] });
@@ -214,7 +214,7 @@ it('the operator reports unreadable signing keys and keeps the previous ones', a
   });
 });
 
-it('an operator that becomes the leader again does not publish signing keys cached in its earlier leadership term', async () => {
+it('an operator that regains leadership does not publish outdated token signing keys from its cache', async () => {
   const cluster = await created();
   const [first] = cluster.operators;
   if (first === undefined) throw new Error('no operator is running');

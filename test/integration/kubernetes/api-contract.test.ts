@@ -80,20 +80,20 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
   const mapPath = (name: string) => objectPath('configmaps', target.namespace, name);
   const maps = () => collectionPath('configmaps', target.namespace);
 
-  it('returns NotFound with the name of the missing object', async () => {
+  it('the Kubernetes API server returns NotFound with the name of the missing object', async () => {
     const reply = await send('GET', mapPath('nowhere'));
     expect(isNotFound(reply, 'nowhere')).toBe(true);
     expect(isNotFound(reply, 'elsewhere')).toBe(false);
   });
 
-  it('rejects a second create of the same object', async () => {
+  it('the Kubernetes API server rejects creating an object that already exists', async () => {
     expect((await send('POST', maps(), configMap('once', { a: '1' }))).type).toBe('done');
     const again = await send('POST', maps(), configMap('once', { a: '2' }));
     expect(again).toMatchObject({ type: 'refused', status: 409 });
     if (again.type === 'refused') expect(parseStatusDetails(again.body).reason).toBe('AlreadyExists');
   });
 
-  it('rejects an update with a stale resource version', async () => {
+  it('the Kubernetes API server rejects an update with a stale resource version', async () => {
     const created = await send('POST', maps(), configMap('versions', { a: '1' }));
     const resourceVersion = versionOf(created);
     const next = await send(
@@ -113,7 +113,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(now).toMatchObject({ body: { data: { a: '2' } } });
   });
 
-  it('applies a merge patch conditionally, and removes fields set to null', async () => {
+  it('the Kubernetes API server checks the resource version of a merge patch, and removes fields set to null', async () => {
     const created = await send(
       'POST',
       maps(),
@@ -136,7 +136,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(gone.type === 'done' && (gone.body as ApiObject).metadata?.annotations).toEqual({ kept: 'b' });
   });
 
-  it('creates, updates and removes fields with server-side apply', async () => {
+  it('the Kubernetes API server creates, updates and removes fields with server-side apply', async () => {
     const apply = (data: Record<string, string>, metadata: object = {}) =>
       send('PATCH', mapPath('applied'), configMap('applied', data, metadata), 'application/apply-patch+yaml');
     const created = await apply({ a: '1', b: '1' });
@@ -152,7 +152,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect((await apply({ a: '3' }, { resourceVersion: versionOf(less) })).type).toBe('done');
   });
 
-  it('deletes an object only if the preconditions match', async () => {
+  it('the Kubernetes API server deletes an object only if the preconditions match', async () => {
     const created = await send('POST', maps(), configMap('meant', {}));
     const remove = (preconditions: object) =>
       send('DELETE', mapPath('meant'), { apiVersion: 'v1', kind: 'DeleteOptions', preconditions });
@@ -163,7 +163,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(isNotFound(await send('GET', mapPath('meant')), 'meant')).toBe(true);
   });
 
-  it('accepts the generated objects of a Kvorum cluster, and rejects a changed volume claim template', async () => {
+  it('the Kubernetes API server accepts the objects that the operator generates, but not a changed volume claim template', async () => {
     const cluster = buildCluster({}, target.namespace);
     const input = {
       replicas: 0,
@@ -194,7 +194,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     await send('PATCH', path, set({}).body, 'application/apply-patch+yaml');
   });
 
-  it('delivers the creation, update and deletion of matching objects to a watch cache', async () => {
+  it('the Kubernetes API server sends create, update and delete events for objects that match a watch’s label selector', async () => {
     const seen = new Map<string, string | undefined>();
     const watch: ListWatch<ConfigMap> = new ListWatch<ConfigMap>({
       path: maps(),
@@ -221,7 +221,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     watch.stop();
   });
 
-  it('returns 410 Gone for a watch from a compacted resource version', async () => {
+  it('the Kubernetes API server returns 410 Gone for a watch from a compacted resource version', async () => {
     await send('POST', maps(), configMap('history', {}));
     const query = { resourceVersion: target.oldVersion(), allowWatchBookmarks: 'true' };
     const reported: string[] = [];
@@ -235,7 +235,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(reported[0] === 'ERROR 410' || status === 410).toBe(true);
   });
 
-  it('persists the ring configuration with compare-and-swap', async () => {
+  it('the ring configuration can be stored in a ConfigMap and updated with compare-and-swap', async () => {
     const owner = await send('POST', maps(), configMap('owner', {}));
     const uid = owner.type === 'done' ? ((owner.body as ApiObject).metadata?.uid ?? '') : '';
     const store = new ConfigMapRingStore({
@@ -266,7 +266,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(again.status === 'loaded' && once.status === 'loaded' && again.record === once.record).toBe(true);
   });
 
-  it('elects one Lease holder, and another as soon as the Lease is released', async () => {
+  it('leader election with a Kubernetes Lease elects one leader, and another as soon as the Lease is released', async () => {
     const reported: string[] = [];
     const followers = new Set<string>();
     const elections = ['one', 'two'].map(

@@ -169,7 +169,7 @@ describe('KvorumBackup', () => {
     expect(events).toContain('BackupFailed: a: AccessDenied');
   });
 
-  it('is marked as failed after an operator failover, and the next backup starts', async () => {
+  it('is marked as failed if the operator fails over while it is running, and does not block the next backup', async () => {
     create('KvorumBackup', 'a', {});
     const first = startReconciler();
     await reached(() => statusOf('a')?.phase === 'Running');
@@ -241,7 +241,7 @@ describe('KvorumBackupSchedule', () => {
     expect(names()).toEqual(['hourly-202601010117']);
   });
 
-  it('applies the retention of all schedules in one pass per backup', async () => {
+  it('combines the retention policies of all schedules and prunes old backups once after each backup', async () => {
     create('KvorumBackupSchedule', 'hourly', { schedule: '1 * * * *', retention: { hourly: 24 } });
     create('KvorumBackupSchedule', 'monthly', {
       schedule: '0 3 1 * *',
@@ -257,7 +257,7 @@ describe('KvorumBackupSchedule', () => {
     expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
   });
 
-  it('does not apply retention from objects that the operator cached in an earlier leadership term', async () => {
+  it('does not prune backups based on an outdated cache of schedules after the operator regains leadership', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     create('KvorumBackup', 'first', {});
     let canList = true;
@@ -289,7 +289,7 @@ describe('KvorumBackupSchedule', () => {
   it.each([
     ['backups fail', place],
     ['there is no target', null],
-  ])('deletes old failures without a success or an operator failover when %s', async (_title, configured) => {
+  ])('keeps only the five latest failed backups when %s', async (_title, configured) => {
     target = configured;
     create('KvorumBackupSchedule', 'often', { schedule: '* * * * *' });
     startReconciler();
@@ -313,7 +313,7 @@ describe('KvorumBackupSchedule', () => {
     expect(backups.surveys).toHaveLength(2);
   });
 
-  it('uses its time zone, and does not catch up on all missed runs', async () => {
+  it('runs in its configured time zone, and creates only one backup after several missed runs', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', timeZone: 'Europe/Berlin' });
     await time.run(49.5 * hourMs);
     startReconciler();

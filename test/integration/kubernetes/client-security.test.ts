@@ -42,7 +42,7 @@ const trustedIssuers = (cluster: ModelCluster) =>
   (object(cluster, 'api/v1/configmaps', 'kv-ca') as ConfigMap).data?.['ca.crt'] ?? '';
 const secured = (cluster: ModelCluster) => cluster.status.conditions?.find(({ type }) => type === 'Secured');
 
-/** Returns the TLS mode in the workers' access policy, or undefined while they differ. */
+/** Returns the TLS mode in the workers' access policy, or undefined if they differ. */
 function tlsOf(cluster: ModelCluster): string | undefined {
   const reported = cluster.pods().map(({ metadata }) => {
     const body = cluster.heldPolicies.get(metadata.name)?.body;
@@ -91,7 +91,7 @@ describe('a new cluster', () => {
   });
 });
 
-it('an unsecured cluster reports its state, and can be secured step by step without a restart', async () => {
+it('authentication and TLS can be enabled step by step on an unsecured cluster without restarting workers', async () => {
   const cluster = await created({ clients: { auth: 'disabled', tls: 'none' } });
   expect(secured(cluster)?.message).toMatch(/spec\.clients\.auth is disabled.*Enable authentication and TLS/);
   const before = generation(cluster);

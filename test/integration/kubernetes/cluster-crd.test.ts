@@ -170,7 +170,7 @@ if (realCluster !== undefined) {
       expect(await applyCrd(transport, definition)).toBeNull();
     });
 
-    it('allows raising the replication factor, and lowering it to three', async () => {
+    it('allows changing the replication factor from three to five and back', async () => {
       for (const replicationFactor of [3, 5, 3, null]) {
         const reply = await patch({ workers: 5, replicationFactor });
         expect(reply).toMatchObject({ type: 'done' });

@@ -157,7 +157,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     await until(cluster, () => primary() !== failed);
   });
 
-  it('an operator that has no saved copy of the spec changes nothing', async () => {
+  it('the operator changes no settings if it has no saved copy of the spec from which to recover pruned fields', async () => {
     const cluster = await running('does not manage');
     const settings = observeSettings(cluster);
     killOperators(cluster);
@@ -182,7 +182,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
   });
 });
 
-describe('removing fields from the KvorumCluster spec', () => {
+describe('removing the `backup` and `clients` fields from the KvorumCluster spec', () => {
   it('stops backups, but leaves authentication and TLS enabled', async () => {
     const cluster = await running('manages');
     const settings = observeSettings(cluster);
@@ -207,7 +207,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
     return cluster;
   };
 
-  it('is created at startup, restored after a downgrade, and not recreated after an uninstall', async () => {
+  it('the operator creates a missing CRD at startup and reverts a downgrade, but does not recreate a CRD deleted later', async () => {
     const cluster = await started(null);
     install(cluster, older(resource));
     await cluster.time.run(500);
@@ -217,7 +217,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
     expect(cluster.api.all(definitionCollection)).toHaveLength(4);
   });
 
-  it('is not overwritten if the installed schema revision is higher', async () => {
+  it('the operator does not overwrite an installed CRD that has a newer schema revision than its own', async () => {
     const newer = structuredClone(definitions[resource]);
     schemaOf(newer).title = 'schema revision 999';
     newer.metadata = { ...newer.metadata, annotations: { [revisionAnnotation]: '999' } };
@@ -236,8 +236,8 @@ it('the operator does not overwrite a CRD that has changed since the operator la
   expect(await result).toMatch(/^409/);
 });
 
-describe('while an outdated CRD of another resource prunes spec fields', () => {
-  it('workers keep their access policy, and caches are refreshed afterwards', async () => {
+describe('while an outdated KvorumAccess CRD prunes spec fields', () => {
+  it('workers keep their current access policy, and receive updates again once the CRD is upgraded', async () => {
     const cluster = await running('does not manage');
     grantAccess(cluster, 'cart', { limits: { requestsPerSecond: 5 } });
     await cluster.time.run(5_000);
@@ -257,7 +257,7 @@ describe('while an outdated CRD of another resource prunes spec fields', () => {
     ['kvorumbackups', 'retainUntil', { retainUntil: '2030-01-01T00:00:00Z' }],
     ['kvorumbackupschedules', 'suspend', { schedule: '0 3 * * *', suspend: true }],
     ['kvorumrestores', 'dryRun', { dryRun: true }],
-  ] as const)('%s are not processed without %s', async (resource, field, spec) => {
+  ] as const)('%s are not processed while their CRD lacks the field %s', async (resource, field, spec) => {
     const cluster = await running('does not manage', {});
     const object = () => stored(cluster, `${kvorumApi}/${resource}`, 'a');
     install(cluster, older(resource, [field]));

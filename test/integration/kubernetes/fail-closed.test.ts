@@ -45,7 +45,7 @@ function createSecret(cluster: ModelCluster, name: string, field: string, text: 
   create(cluster, secrets, { metadata: { name }, data: { [field]: Buffer.from(text).toString('base64') } });
 }
 
-describe('without a cluster key', () => {
+describe('when the operator cannot read the Secret with the cluster key', () => {
   const causes: [string, RegExp, (cluster: ModelCluster) => TransportFaults][] = [
     ['creating the Secret is forbidden', /403 POST/, () => forbidding('/secrets', 'POST')],
     ['reading the Secret is forbidden', /403 GET/, () => forbidding('/secrets', 'GET')],
@@ -85,7 +85,7 @@ describe('without a cluster key', () => {
     expect(cluster.pods().map(({ spec }) => requiresClusterKey(spec))).toEqual([true, true, true]);
   });
 
-  it('a running cluster is not changed, and its operator does not connect to workers', async () => {
+  it('the operator leaves the pods of a running cluster unchanged and reports the cluster as degraded', async () => {
     const cluster = await running();
     const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
     const before = pods();
@@ -151,7 +151,7 @@ describe('a new cluster requires a token and TLS', () => {
 describe.each([{}, { backupID: '2026-12-18T03-17-02Z' }])(
   'with restore %j, which has no source',
   (restore) => {
-    it('a new cluster is rejected instead of starting empty', async () => {
+    it('a new cluster whose `restore` field has no source is rejected instead of starting empty', async () => {
       const cluster = newModel();
       cluster.createCluster({ backup, restore });
       cluster.startOperator();
@@ -161,7 +161,7 @@ describe.each([{}, { backupID: '2026-12-18T03-17-02Z' }])(
       expect(cluster.status).toMatchObject({ phase: 'InvalidSpec', message });
     });
 
-    it('an existing cluster keeps running', async () => {
+    it('an existing cluster keeps running if a `restore` field without a source is added to its spec', async () => {
       const cluster = await running();
       cluster.patchSpec({ restore });
       await cluster.time.run(20_000);
@@ -190,7 +190,7 @@ describe('a running cluster', () => {
     expect(policyOf(cluster)).toMatchObject({ tls: 'required', grants: [] });
   });
 
-  it('keeps rejecting peers without the key after its StatefulSet was deleted', async () => {
+  it('still requires the cluster key from peers after the operator recreates its deleted StatefulSet', async () => {
     const cluster = await running();
     for (const pod of cluster.pods()) cluster.api.update(pod, (copy) => delete copy.metadata.ownerReferences);
     cluster.api.erase(stored(cluster, statefulSets, 'kv-worker'));
@@ -199,7 +199,7 @@ describe('a running cluster', () => {
     expect(requiresClusterKey(spec?.template?.spec)).toBe(true);
   });
 
-  it('assumes the strictest authentication and TLS modes if the spec sets none and its saved copy is corrupt', async () => {
+  it('falls back to enforcing authentication and TLS if the spec omits both and the operator’s saved copy of the spec is corrupt', async () => {
     const cluster = await running(open);
     killOperators(cluster);
     cluster.patchSpec({ clients: null });
@@ -246,7 +246,7 @@ describe('an invalid value is reported and never replaced by a weaker default', 
   );
 });
 
-it('auxiliary pods require the cluster key even if clients are not authenticated', () => {
+it('the pods that serve and test backups require the cluster key even if client authentication is disabled', () => {
   const cluster = buildCluster({ ...open, backup });
   const [, server] = desiredPvcServerObjects(cluster, {
     name: 'kv-backups',

@@ -39,24 +39,27 @@ async function expectWorking(cluster: ModelCluster): Promise<void> {
   await until(cluster, () => cluster.status.ready === '4/4', 400_000);
 }
 
-it.each(['spec', 'status'] as const)('survives any %s of its KvorumCluster', async (part) => {
-  const cluster = await running();
-  const object = stored(cluster, `${kvorumApi}/kvorumclusters`, 'kv');
-  const replace = (value: unknown) => cluster.api.update(object, (copy) => (copy[part] = value));
-  for (const { text } of jsonMutations(exampleResource('kvorumclusters')[part], { depth })) {
-    replace(JSON.parse(text));
-    await cluster.time.run(60);
-  }
-  replace(object[part]);
-  await expectWorking(cluster);
-});
+it.each(['spec', 'status'] as const)(
+  'the operator survives a fuzzed %s in its KvorumCluster',
+  async (part) => {
+    const cluster = await running();
+    const object = stored(cluster, `${kvorumApi}/kvorumclusters`, 'kv');
+    const replace = (value: unknown) => cluster.api.update(object, (copy) => (copy[part] = value));
+    for (const { text } of jsonMutations(exampleResource('kvorumclusters')[part], { depth })) {
+      replace(JSON.parse(text));
+      await cluster.time.run(60);
+    }
+    replace(object[part]);
+    await expectWorking(cluster);
+  },
+);
 
 it.each([
   ['kvorumaccesses', ['status']],
   ['kvorumbackups', ['spec', 'status']],
   ['kvorumbackupschedules', ['spec', 'status']],
   ['kvorumrestores', ['spec', 'status']],
-] as const)('processes valid %s next to malformed ones', async (resource, parts) => {
+] as const)('the operator processes valid %s even if malformed ones exist', async (resource, parts) => {
   const cluster = await running();
   const collection = `${kvorumApi}/${resource}`;
   const example = exampleResource(resource);
@@ -87,24 +90,27 @@ function isAccepted(data: Record<string, string>): boolean {
   }
 }
 
-it.each(['ring.json', 'notes.json'])('survives any %s in the ring ConfigMap', async (key) => {
-  const cluster = await running();
-  const ring = stored(cluster, 'api/v1/configmaps', 'kv-ring');
-  const data = ring.data as Record<string, string>;
-  const texts = [...jsonMutations(JSON.parse(data[key] ?? ''), { depth })].map(({ text }) => text);
-  // All rings that the parser rejects take the same path through the operator, so one of them suffices.
-  for (const text of ['null', ...texts.filter((text) => isAccepted({ ...data, [key]: text }))]) {
+it.each(['ring.json', 'notes.json'])(
+  'the operator survives a fuzzed %s in the ring ConfigMap',
+  async (key) => {
+    const cluster = await running();
+    const ring = stored(cluster, 'api/v1/configmaps', 'kv-ring');
+    const data = ring.data as Record<string, string>;
+    const texts = [...jsonMutations(JSON.parse(data[key] ?? ''), { depth })].map(({ text }) => text);
+    // All rings that the parser rejects take the same path through the operator, so one of them suffices.
+    for (const text of ['null', ...texts.filter((text) => isAccepted({ ...data, [key]: text }))]) {
+      killOperators(cluster);
+      cluster.api.update(ring, (copy) => (copy.data = { ...data, [key]: text }));
+      cluster.api.erase(stored(cluster, 'apis/coordination.k8s.io/v1/leases', 'kv-operator'));
+      cluster.startOperator();
+      await cluster.time.run(300);
+    }
     killOperators(cluster);
-    cluster.api.update(ring, (copy) => (copy.data = { ...data, [key]: text }));
-    cluster.api.erase(stored(cluster, 'apis/coordination.k8s.io/v1/leases', 'kv-operator'));
+    cluster.api.erase(ring);
     cluster.startOperator();
-    await cluster.time.run(300);
-  }
-  killOperators(cluster);
-  cluster.api.erase(ring);
-  cluster.startOperator();
-  await expectWorking(cluster);
-});
+    await expectWorking(cluster);
+  },
+);
 
 it('the operator survives arbitrary annotation values on its StatefulSet and pods', async () => {
   const cluster = await running();

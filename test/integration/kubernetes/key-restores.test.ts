@@ -114,7 +114,7 @@ async function reached(holds: () => boolean, withinMs = 20_000): Promise<void> {
 }
 
 describe('KvorumRestore', () => {
-  it('is not repeated by an operator that cached it in an earlier leadership term', async () => {
+  it('is not run a second time by an operator that regains leadership with an outdated cache', async () => {
     create('one', { onConflict: 'overwrite' });
     const first = new Operator();
     await time.run(1_000);
@@ -174,7 +174,7 @@ describe('KvorumRestore', () => {
     expect(commandCount()).toBe(1);
   });
 
-  it('resumes from its progress on another worker and after an operator failover', async () => {
+  it('resumes where it left off after its worker disconnects or the operator fails over', async () => {
     create('one', {});
     const first = new Operator();
     await reached(() => commandCount() === 1);
@@ -196,7 +196,7 @@ describe('KvorumRestore', () => {
     expect(statusOf('one')).toMatchObject({ created: 7, progress: '8/8' });
   });
 
-  it('reports why it is waiting, eventually fails, and then lets the next restore run', async () => {
+  it('reports a persistent error in its status and eventually fails, so that the next restore can run', async () => {
     create('a', {});
     const operator = new Operator();
     await reached(() => commandCount() === 1);

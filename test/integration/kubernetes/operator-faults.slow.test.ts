@@ -16,7 +16,7 @@ const events = [1, 2, 3, 4, 5, 6, 8, 10, 13, 17, 22, 30];
 
 describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
-    'converges when killed before its first write to each object',
+    'the operator reaches the desired state when it is killed before its first write to any Kubernetes object',
     async () => {
       expect(await runVariants(scenario, await killVariants(scenario, ['before'], 1, 1))).toEqual([]);
     },
@@ -24,7 +24,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'converges when restarted early or late with stale state',
+    'the operator reaches the desired state when it restarts with a stale cache early or late in the scenario',
     async () => {
       expect(
         await runVariants(scenario, [withStaleCache(300, 1_000), withStaleCache(6_000, 60_000)]),
@@ -34,7 +34,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'converges when killed before and after each later write to an object',
+    'the operator reaches the desired state when it is killed before or after a repeated write to a Kubernetes object',
     async () => {
       const variants = await killVariants(scenario, ['before', 'after'], 2, killsPerObjectMax);
       expect(await runVariants(scenario, variants)).toEqual([]);
@@ -43,7 +43,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'converges when it misses a watch event',
+    'the operator reaches the desired state when it misses a Kubernetes watch event',
     async () => {
       const variants = events.map((desired): [string, Variant] => [
         `event ${desired}`,

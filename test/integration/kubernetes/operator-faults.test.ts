@@ -12,7 +12,7 @@ const timeoutMs = 240_000;
 
 describe.each(scenarios)('operator under faults: $name', (scenario) => {
   it(
-    'converges with a bounded number of writes',
+    'the operator reaches the desired state with a bounded number of Kubernetes API writes',
     async () => {
       const run = await runScenario(scenario, {});
       expect(findProblems(run, scenario)).toEqual([]);
@@ -24,7 +24,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'converges when killed after its first write to each object',
+    'the operator reaches the desired state when it is killed after its first write to any Kubernetes object',
     async () => {
       const variants = await killVariants(scenario, ['after'], 1, 1);
       expect(variants.length).toBeGreaterThan(0);
@@ -34,7 +34,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'converges when restarted with stale state',
+    'the operator reaches the desired state when it restarts with a stale cache',
     async () => {
       const variants = [
         withStaleCache(0, 60_000),
@@ -47,7 +47,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'converges when two operators are active',
+    'the cluster reaches the desired state when two operators are active at the same time',
     async () => {
       expect(await runVariants(scenario, [['two at once', { second: true }]])).toEqual([]);
     },

@@ -199,7 +199,7 @@ describe('operator', () => {
     expect(claims(cluster).every((size) => size === '20Gi')).toBe(true);
   });
 
-  it('keeps removed workers as cluster members until they exit, without reporting them as failed', async () => {
+  it('keeps workers in the cluster membership during a scale-down until they exit, and does not report them as failed', async () => {
     const { cluster, checker } = await created({ workers: 6 });
     const alone: string[] = [];
     cluster.api.listen(() => {
@@ -223,7 +223,7 @@ describe('operator', () => {
     expect(cluster.pods()).toHaveLength(4);
   });
 
-  it('raises the replication factor with the worker count up to three, and further on request', async () => {
+  it('raises the replication factor automatically up to three as workers are added, and above three if the spec requests it', async () => {
     const { cluster, checker } = await created({ workers: 1 });
     const copies = () => new Set(cluster.ring()?.partitions.map(({ voters }) => voters.length));
     expect(copies()).toEqual(new Set([1]));
@@ -252,7 +252,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(10_000);
   });
 
-  it('loads the events of the previous operator', async () => {
+  it('loads the cluster event history of the previous operator after a failover', async () => {
     const { cluster, operator } = await created();
     await cluster.time.run(2_000);
     expect(operator.recalled).toEqual([]);
@@ -280,7 +280,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(2_000);
   });
 
-  it('takes over immediately when connections to the active operator break and are refused', async () => {
+  it('takes over leadership immediately when the active operator’s process exits and refuses connections', async () => {
     const { cluster, operator } = await created();
     setOperatorPod(cluster, { podIP: 'operator-1', containerStatuses: [{ state: { running: {} } }] });
     const standby = cluster.startOperator();
@@ -302,7 +302,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(2_000);
   });
 
-  it('does not take over from an active operator that has no pod', async () => {
+  it('does not take over leadership from a live operator just because that operator has no pod', async () => {
     const { cluster } = await created();
     const standby = cluster.startOperator();
     await cluster.time.run(10_000);

@@ -32,7 +32,7 @@ function editStatefulSet(cluster: ModelCluster, edit: (copy: StatefulSet) => voi
   cluster.api.update(stored(cluster, statefulSets, 'kv-worker'), (copy) => edit(copy));
 }
 
-it('after an upgrade from 0.2.0, the operator leaves the immutable claim template unchanged and adds the Velero label to new PVCs itself', async () => {
+it('after an upgrade from 0.2.0, the operator adds the Velero label directly to new PVCs, because volumeClaimTemplates is immutable', async () => {
   const cluster = await withoutOperator();
   editStatefulSet(cluster, ({ spec }) => {
     for (const claim of spec?.volumeClaimTemplates ?? [])

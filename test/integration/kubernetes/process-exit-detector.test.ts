@@ -77,7 +77,7 @@ describe('watchProcessExit', () => {
     expect(reported).toBe(1);
   });
 
-  it('does not report a process that was never reachable, because a middlebox may be refusing', async () => {
+  it('does not report an exit for a process that it never reached, because a firewall may be refusing the connections', async () => {
     const server = await listening();
     const port = portOf(server);
     await new Promise((resolve) => server.close(resolve));

@@ -64,21 +64,24 @@ describe('a field that the user removes under an older CRD stays removed', () =>
   });
 });
 
-describe('write access to ConfigMaps cannot weaken the security of a cluster', () => {
+describe('an attacker with write access to ConfigMaps', () => {
   const forged = { clients: { auth: 'disabled', tls: 'none' }, backup };
 
-  it.each([{ retained: forged }, { spec: forged, revision: 999 }])('by the record %j', async (fields) => {
-    const cluster = await running();
-    cluster.api.update(stored(cluster, configMaps, 'kv-spec'), (copy) => {
-      const record = JSON.parse((copy as ConfigMap).data?.['record.json'] ?? '') as object;
-      copy.data = { 'record.json': JSON.stringify({ ...record, ...fields }) };
-    });
-    await cluster.time.run(15_000);
-    expect(policyOf(cluster)).toMatchObject({ mode: 'enforce', tls: 'required' });
-    expect(cluster.api.find(statefulSets, 'kv-backups')).toBeUndefined();
-  });
+  it.each([{ retained: forged }, { spec: forged, revision: 999 }])(
+    'cannot disable authentication or TLS by forging the saved copy of the spec: %j',
+    async (fields) => {
+      const cluster = await running();
+      cluster.api.update(stored(cluster, configMaps, 'kv-spec'), (copy) => {
+        const record = JSON.parse((copy as ConfigMap).data?.['record.json'] ?? '') as object;
+        copy.data = { 'record.json': JSON.stringify({ ...record, ...fields }) };
+      });
+      await cluster.time.run(15_000);
+      expect(policyOf(cluster)).toMatchObject({ mode: 'enforce', tls: 'required' });
+      expect(cluster.api.find(statefulSets, 'kv-backups')).toBeUndefined();
+    },
+  );
 
-  it('by creating the ring ConfigMap before the cluster exists', async () => {
+  it('cannot disable authentication or TLS by creating the ring ConfigMap before the cluster exists', async () => {
     const cluster = newModel();
     create(cluster, configMaps, { metadata: { name: 'kv-ring' } });
     cluster.after(10_000, () => cluster.api.erase(stored(cluster, configMaps, 'kv-ring')));
@@ -87,7 +90,7 @@ describe('write access to ConfigMaps cannot weaken the security of a cluster', (
   });
 });
 
-it('an operator that may not read the saved copy of the spec reports this and still performs failover', async () => {
+it('an operator that is forbidden to read the ConfigMap with its saved copy of the spec logs this and still performs failover', async () => {
   const cluster = await running({ clients: { auth: 'enforce', tls: 'required' } });
   killOperators(cluster);
   cluster.patchSpec({ clients: null });
@@ -106,7 +109,7 @@ it('an operator that may not read the saved copy of the spec reports this and st
   await until(cluster, () => cluster.workers.has('kv-worker-3'));
 });
 
-it('the operator accepts a long log archive retention given in seconds, as the CRD does', () => {
+it('the operator accepts a log archive retention of ten years written in seconds, as the CRD does', () => {
   expect(buildCluster({ backup: { ...backup, logArchive: { retention: '315360000s' } } })).toMatchObject({
     problems: [],
     spec: { backup: { log: { keepMs: 315_360_000_000 } } },

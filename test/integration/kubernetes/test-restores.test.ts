@@ -98,7 +98,7 @@ function end(report: object | null): void {
 const backupStatus = (name: string) =>
   api.find(`${group}/kvorumbackups`, name)?.status as { conditions?: { type: string; status: string }[] };
 
-describe('a test restore', () => {
+describe('the scheduled test restore that verifies backups', () => {
   it('restores the latest successful backup, reports the result, and repeats after a week', async () => {
     createBackup('old', { phase: 'Completed', id: '2026-01' });
     createBackup('new', {
@@ -148,7 +148,7 @@ describe('a test restore', () => {
     expect(measured.testLateMs(startOfTime + time.now())).toBe(0);
   });
 
-  it('reports a failure, retries the next day, and eventually counts as overdue', async () => {
+  it('is retried the day after it fails, and is reported as overdue if it keeps failing', async () => {
     createBackup('one', { phase: 'Completed', id: '2026-01' });
     const tests = started();
     for (const report of [{ reason: 'p003 is missing' }, null]) {

@@ -62,7 +62,7 @@ function quarantinedFiles(data: string): string[] {
 }
 
 describe('a data directory', () => {
-  it('is rejected by any other worker, and becomes an independent cluster when copied', async () => {
+  it('is rejected by workers other than its owner, and a copy of all directories starts as an independent cluster', async () => {
     const data = path.join(directory, 'kv');
     const first = await start('kv');
     await first.untilFullyReplicated();

@@ -13,7 +13,7 @@ function runNode(script: string): string {
   return execFileSync(process.execPath, [script], { cwd: directory, encoding: 'utf8' }).trim();
 }
 
-it('the image resolves named, default, namespace and combined imports without node_modules', () => {
+it('the bundled code of the container image resolves named, default and namespace imports without node_modules', () => {
   const program = [
     'import { Cron } from "croner";',
     'import pino from "pino";',

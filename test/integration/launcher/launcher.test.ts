@@ -43,8 +43,8 @@ async function get(launcher: LauncherProcess, worker: number, key: string): Prom
   return response.text();
 }
 
-describe('the launcher', () => {
-  it('starts a cluster, stops its processes in order, keeps its data, and rejects conflicting launches', async () => {
+describe('the local cluster launcher', () => {
+  it('keeps the data of a cluster across a restart, and rejects options that conflict with the existing data', async () => {
     const first = await start();
     const status = await first.untilFullyReplicated();
     expect(status.workers.map(({ id }) => id)).toEqual(['worker-1', 'worker-2', 'worker-3']);

@@ -27,7 +27,7 @@ import { testKeys } from '../../support/cluster-keys.js';
 
 afterEach(closeAll);
 
-describe('controller connections', () => {
+describe('connections between the controller and workers', () => {
   function startController(id: string) {
     const reports: { worker: string; report: WorkerReport; via: string | null }[] = [];
     const connected: { worker: string; storeId: string }[] = [];
@@ -121,7 +121,7 @@ describe('controller connections', () => {
     return seen;
   }
 
-  it('allow more time for the Hello handshake message than for connecting, because the worker may be slow', async () => {
+  it('wait longer for the handshake than for the TCP connection, because the worker may be slow', async () => {
     const slow = await slowWorker('s', 1_000);
     const { links, connected } = startController('k1');
     links.connect(members(slow));

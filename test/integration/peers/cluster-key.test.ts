@@ -101,7 +101,7 @@ describe('a peer connection with a cluster key', () => {
   });
 });
 
-it('a connection probe succeeds with any cluster key that both sides share', async () => {
+it('a probe of a peer succeeds only if both sides have at least one cluster key in common', async () => {
   const worker = await startWorker('b', withKeys(two));
   const asker = await startWorker('a', withKeys(one, two));
   const probe = (known: ClusterKeys) =>
@@ -113,7 +113,7 @@ it('a connection probe succeeds with any cluster key that both sides share', asy
   expect(await probe(keys(one))).toBe('silent');
 });
 
-describe('a worker reveals nothing', () => {
+describe('a worker that requires the cluster key from its peers', () => {
   /** Sends a Hello and returns everything that the worker sends before it closes the connection. */
   async function responseTo(connect: typeof dial, port: number, clusterId: string): Promise<string> {
     const socket = connect(port, preamble('stream'), framed(encode(helloCodec, helloOf({ clusterId }))));
@@ -123,14 +123,14 @@ describe('a worker reveals nothing', () => {
     return received;
   }
 
-  it('to a plaintext peer, even one that knows the cluster ID', async () => {
+  it('sends nothing to a peer that connects in plaintext, even if the peer knows the cluster ID', async () => {
     const worker = await startWorker('b');
     expect(await responseTo(dialPlaintext, worker.port, 'c1')).toBe('');
     expect(await worker.count('peer_connections_rejected_total{reason="no_cluster_key"}')).toBe(1);
     expect(worker.inbox.connected).toEqual([]);
   });
 
-  it('to a peer with the key and another cluster ID', async () => {
+  it('does not reveal its cluster ID or local store ID to a peer that has the key but the wrong cluster ID', async () => {
     const worker = await startWorker('b');
     const response = await responseTo(dial, worker.port, 'guessed');
     expect(response).not.toBe('');
@@ -138,7 +138,7 @@ describe('a worker reveals nothing', () => {
   });
 });
 
-it('the cluster key file is reloaded: valid changes take effect and invalid ones are reported', () => {
+it('a worker reloads the cluster key file when it changes, and keeps the previous keys if the file is invalid', () => {
   jest.useFakeTimers();
   const file = path.join(directory, 'changing.key');
   const reported: string[] = [];

@@ -107,7 +107,7 @@ describe('peer connections', () => {
     expect(a.inbox.disconnected).toEqual([]);
   });
 
-  it('tell a worker which of its boots the peer saw last', async () => {
+  it('tell a worker the boot count that the peer last recorded for it', async () => {
     const remembered = { storeId: 'store-b', bootCount: 7, runId: 'run-7' };
     const [a, b] = [await startWorker('a', { seen: remembered }), await startWorker('b')];
     join(a, b);
@@ -176,7 +176,7 @@ describe('peer connections', () => {
     expect(await b.count('peer_connections_closed_total{reason="idle_timeout"}')).toBe(1);
   });
 
-  it('allow a controller a longer idle timeout, because it is busy right after startup', async () => {
+  it('have a longer idle timeout for a controller than for a worker, because a controller is busy right after startup', async () => {
     const worker = await startWorker('m', { silentMs: 600 });
     const greet = (hello: Hello) => dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
     greet(helloOf({ role: 'controller', id: 'c' }));
@@ -199,7 +199,7 @@ describe('peer handshakes', () => {
     expect(responded).toBeGreaterThan(8);
   }
 
-  it('reject an unexpected peer, count the reason, and send a response', async () => {
+  it('reject a peer with the wrong cluster ID, worker ID or protocol version, and count each reason in a metric', async () => {
     const worker = await startWorker('m');
     await refusedAs(worker, helloOf({ clusterId: 'c2' }), 'cluster_mismatch');
     await refusedAs(worker, helloOf({ id: 'm' }), 'duplicate_id');
@@ -208,7 +208,7 @@ describe('peer handshakes', () => {
     expect(worker.inbox.connected).toEqual([]);
   });
 
-  it('let a connection from a newer boot of a worker replace one from an older boot, but not the reverse', async () => {
+  it('let a restarted worker replace its old connection, but reject a connection from its earlier process', async () => {
     const worker = await startWorker('m');
     const greet = (changes: Partial<Hello>) =>
       dial(worker.port, preamble('stream'), framed(encode(helloCodec, helloOf(changes))));
@@ -224,7 +224,7 @@ describe('peer handshakes', () => {
     expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(2);
   });
 
-  it('discard the pending messages of a connection when its worker reconnects with a different local store', async () => {
+  it('discard messages left on the old connection when a worker reconnects with a different local store ID', async () => {
     const worker = await startWorker('m');
     const received: { store: string; claimed: string }[] = [];
     worker.inbox.peerMessages = (_peer, messages) => {

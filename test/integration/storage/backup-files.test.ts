@@ -106,7 +106,7 @@ async function backUp(source: BackupHarness, next: (below: number) => number): P
 }
 
 describe('backup files', () => {
-  it('contain each partition as of the consistent cut, despite concurrent writes', async () => {
+  it('contain each partition exactly as of the backup’s point in time, despite concurrent writes', async () => {
     for (let seed = 1; seed <= 12; seed += 1) {
       const next = numbers(seed);
       // A small file size splits each partition into many files, each read at a different position.
@@ -123,7 +123,7 @@ describe('backup files', () => {
     }
   });
 
-  it('preserve idempotency records, content types and the timestamp of the log', async () => {
+  it('preserve idempotency records, content types and log timestamps', async () => {
     const source = createHarness();
     // Simulates an upgraded cluster: each data format stores idempotency records differently.
     source.write(0, { key: 'a', idempotencyKey: 'one', contentType: 'text/html', logTime: 1_000 });
@@ -185,7 +185,7 @@ describe('backup files', () => {
   });
 });
 
-it('a backup counts idempotency records toward the size limit of a file of trailing log entries', () => {
+it('the size limit of a backup file of log entries includes their idempotency keys', () => {
   const tail = new TailFile(10_000);
   for (let seq = 1; seq <= 50; seq += 1)
     tail.add(0, [entry(5, seq, { value: '', idempotencyKey: 'x'.repeat(200) })]);
@@ -210,8 +210,8 @@ it('a backup does not block a WAL checkpoint of the table while it uploads files
   expect(checkpoints).toMatchObject([[{ busy: 0 }]]);
 });
 
-describe('backup failure handling', () => {
-  it('finishes without a consistent cut while clients keep writing', async () => {
+describe('a worker that backs up a partition', () => {
+  it('finishes a backup that has no consistent cut even though clients keep writing', async () => {
     const source = createHarness();
     source.write(0, {});
     source.apply(0);
@@ -237,7 +237,7 @@ describe('backup failure handling', () => {
     expect(source.reports.at(-1)).toMatchObject({ type: 'finished', items: [{ partition: 0 }] });
   });
 
-  it('reports that a partition must be read again when its log was compacted past the archived position', async () => {
+  it('reports that the partition must be backed up again if log entries that it still needs were compacted', async () => {
     const source = createHarness();
     source.write(0, {});
     source.apply(0);
@@ -255,7 +255,7 @@ describe('backup failure handling', () => {
     expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
   });
 
-  it('rejects a table that is behind the replica because it was cleared', async () => {
+  it('abandons the partition if its table data was removed during the backup', async () => {
     const source = createHarness();
     for (let count = 0; count < 3; count += 1) source.write(0, {});
     source.apply(0, 1);
@@ -273,7 +273,7 @@ describe('backup failure handling', () => {
     expect(await source.report('lost')).toMatchObject([{ reason: expect.stringContaining('was removed') }]);
   });
 
-  it('detects a truncated or modified file', async () => {
+  it('produces files whose truncation or modification is detected', async () => {
     const source = createHarness();
     for (let count = 0; count < 50; count += 1) source.write(0, { value: 'x'.repeat(count) });
     source.apply(0);
@@ -293,7 +293,7 @@ describe('backup failure handling', () => {
     expect(Object.keys(await restoredState(source, 0))).toHaveLength(50);
   });
 
-  it('rejects a manifest that lists a file with a different length', async () => {
+  it('produces a manifest that is rejected if a listed file has a different length', async () => {
     const source = createHarness();
     source.write(0, {});
     source.write(1, {});
@@ -311,7 +311,7 @@ describe('backup failure handling', () => {
     expect(await listBackups(source.target)).toEqual([]);
   });
 
-  it('detects, when a backup is read, that log entries are missing between its rows and its consistent cut', async () => {
+  it('produces a backup that fails to restore if the log entries written during the backup are missing', async () => {
     const source = createHarness();
     source.write(1, {});
     for (let count = 0; count < 3; count += 1) source.write(0, { key: 'same' });
@@ -325,7 +325,7 @@ describe('backup failure handling', () => {
     await expect(restoredState(source, 0)).rejects.toThrow('Entries 2 to 3 of partition 0 are missing');
   });
 
-  it('accepts a gap in the entries only when `backup-without-gaps` is disabled', async () => {
+  it('detects a gap in the log entries, unless the safety rule backup-without-gaps is disabled', async () => {
     const { BackupWriter } = await import('../../../node/backup/snapshot/backup-writer.js');
     const { packEntryGroups } = await import('../../../node/storage/entry-batch.js');
     const { entries } = await import('./entries.js');
@@ -355,7 +355,7 @@ describe('backup failure handling', () => {
     expect(await lostWith()).toBe(false);
   });
 
-  it('reports a corrupt row and abandons the partition on this worker', async () => {
+  it('reports a corrupt row and abandons the partition', async () => {
     const source = createHarness();
     source.write(0, { key: 'a' });
     source.apply(0);

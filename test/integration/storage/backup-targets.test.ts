@@ -116,7 +116,7 @@ describe('a PVC as the backup target', () => {
     while (bytesThere().length > 0) await nextTurn();
   });
 
-  it('consumes an upload that it cannot store and reports the reason', async () => {
+  it('reports the reason to the uploader when a large file cannot be written', async () => {
     const target = await returned();
     writeFileSync(path.join(directory, 'in'), 'a file where a folder has to be');
     const large = Buffer.alloc(8_000_000);

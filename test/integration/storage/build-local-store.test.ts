@@ -74,7 +74,7 @@ describe('local store built from a backup', () => {
     };
   };
 
-  it('replaces the empty local store, with new versions for rows, idempotency records and expiry times', async () => {
+  it('replaces the worker’s empty local store, and gives all restored data versions in a new epoch', async () => {
     const empty = await open(directory);
     await empty.close();
     const storeId = await buildLocalStore(
@@ -110,7 +110,7 @@ describe('local store built from a backup', () => {
     await store.close();
   });
 
-  it('is kept alongside one from a later restore until the ring configuration selects one of them', async () => {
+  it('is kept when a second restore starts, and can still be installed instead of the newer one', async () => {
     await (await open(directory)).close();
     const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
     const first = await buildLocalStore(begin(), readOne, () => undefined);
@@ -140,7 +140,7 @@ describe('local store built from a backup', () => {
     expect([requested, storeId]).toEqual([[2, 5, 5], 'b2']);
   });
 
-  it('is not complete while part of its data is still in the WAL', async () => {
+  it('fails to build if its WAL cannot be checkpointed', async () => {
     const making = begin();
     const readers: Database.Database[] = [];
     const read = (partition: number) => {

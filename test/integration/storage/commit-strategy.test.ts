@@ -23,7 +23,7 @@ class Commits {
   }
 }
 
-describe('CommitStrategy', () => {
+describe('CommitStrategy (chooses whether the log is committed on the main thread or a background thread)', () => {
   it('assumes a slow disk until enough fast commits have been measured', () => {
     const commits = new Commits();
     expect(commits.commitsHere).toBe(false);
@@ -33,13 +33,13 @@ describe('CommitStrategy', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('commits on the log thread when the disk is slow', () => {
+  it('commits on the background thread when the disk is slow', () => {
     const commits = new Commits();
     commits.take(1_000, (index) => 2 + (index % 5));
     expect(commits.commitsHere).toBe(false);
   });
 
-  it('does not mistake unreported CPU waits for disk latency, even in seven of eight commits', () => {
+  it('keeps committing on the main thread if some commits are fast, because the slow ones may be waiting for a CPU', () => {
     for (const every of [3, 8]) {
       const commits = new Commits();
       commits.take(320, (index) => (index % every === 0 ? 0.4 : 6));
@@ -55,7 +55,7 @@ describe('CommitStrategy', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('switches between the main thread and the log thread with hysteresis', () => {
+  it('switches between the main thread and the background thread with hysteresis', () => {
     const commits = new Commits();
     commits.take(64, () => 1.2);
     expect(commits.commitsHere).toBe(false);
@@ -68,7 +68,7 @@ describe('CommitStrategy', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('moves commits to the log thread immediately after a disk stall, and keeps them there for 100 times its duration', () => {
+  it('switches to the background thread after a disk stall, for 100 times the duration of the stall', () => {
     const commits = new Commits();
     commits.take(40, () => 0.2);
     commits.take(1, () => 700);
@@ -85,7 +85,7 @@ describe('CommitStrategy', () => {
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('commits large batches on the log thread, and ignores their duration unless the disk hangs', () => {
+  it('commits large batches on the background thread, and does not count their duration as disk latency unless it is extreme', () => {
     const commits = new Commits();
     const { commitStrategy } = commits;
     commits.take(32, () => 0.2);

@@ -173,7 +173,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
   return false;
 }
 
-it('the background scrub reads a small table more slowly, so that a pass takes ten minutes', () => {
+it('the background corruption scan slows down on a small table, so that a full pass takes ten minutes', () => {
   const directory = createTempDirectory('memory');
   const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
   const scrub = new TableScrub(table.database);
@@ -187,7 +187,7 @@ it('the background scrub reads a small table more slowly, so that a pass takes t
   removeTempDirectory(directory);
 });
 
-it('the background scrub reports corruption of the last page of rows, which it reads to estimate the row count', () => {
+it('the background corruption scan reports a corrupt last page of the table instead of throwing', () => {
   const directory = createTempDirectory('memory');
   const file = path.join(directory, 'table.db');
   const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
@@ -229,7 +229,7 @@ describe.each(['main', 'wal'] as const)('corrupt files, with the latest data in 
     }
   }
 
-  it('recovers all data from unmodified files', () => {
+  it('a local store recovers all its data when its files are not corrupted', () => {
     restore();
     expect(check(directory)).toBe('whole');
   });

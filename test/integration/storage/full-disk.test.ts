@@ -73,7 +73,7 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     removeTempDirectory(directory);
   });
 
-  it('reports a full disk, keeps serving reads, and accepts writes again when space is freed', async () => {
+  it('a local store on a full disk rejects writes, keeps serving reads, and accepts writes again when space is freed', async () => {
     if (!mounted) {
       withinBound(directory);
       return;
@@ -114,7 +114,7 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     expect(await checkpoint(store)).toEqual([{ partition: 1, seq: 41 }]);
   });
 
-  it('keeps accepting writes that fit into reused space in the log file', async () => {
+  it('a local store on a full disk keeps accepting writes that fit into space freed by log compaction', async () => {
     if (!mounted) {
       withinBound(directory);
       return;
@@ -157,7 +157,7 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     rmSync(path.join(directory, 'ballast'));
   });
 
-  it('closes the local store, and reopens it once space is freed', async () => {
+  it('a local store on a full disk can be closed, and can be reopened once space is freed', async () => {
     if (!mounted) {
       withinBound(directory);
       return;

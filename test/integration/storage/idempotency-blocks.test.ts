@@ -43,7 +43,7 @@ function copy(source: TableFile, target: TableFile): void {
   expect(target.installSnapshot(1, 7)).toBe('installed');
 }
 
-describe('idempotency records in blocks', () => {
+describe('idempotency records, which the table stores in blocks', () => {
   it('are stored as one row per batch and found by key', () => {
     const table = open();
     write(table, [keyed(1, 'a'), entry(5, 2), keyed(3, 'b')]);
@@ -60,7 +60,7 @@ describe('idempotency records in blocks', () => {
     });
   });
 
-  it('are split by size, so that large results can be copied to another worker', () => {
+  it('are split into blocks that each fit in one snapshot transfer message', () => {
     const table = open();
     const change = { kind: 'put', created: true, key: Buffer.from('k'), contentType: '' } as const;
     const value = packChanges(
@@ -82,7 +82,7 @@ describe('idempotency records in blocks', () => {
     expect(entries.map(({ seq }) => seqOf(table, `id-${seq}`))).toEqual(entries.map(({ seq }) => seq));
   });
 
-  it('return the latest record for a key', () => {
+  it('yield the latest record if an idempotency key occurs more than once', () => {
     const table = open();
     write(table, [keyed(1, 'a'), keyed(2, 'b')]);
     write(table, [keyed(3, 'b', 5_090)]);
@@ -92,7 +92,7 @@ describe('idempotency records in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
   });
 
-  it('are found by their scope, even if the request fingerprint differs', () => {
+  it('are found by idempotency key and data key, even if the value in the request differs', () => {
     const table = open();
     const idOf = (key: string, value: string) =>
       idempotencyRecordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
@@ -102,7 +102,7 @@ describe('idempotency records in blocks', () => {
     expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });
 
-  it('are evicted by age and count, but never before the minimum TTL', () => {
+  it('are evicted when they are too old or too many, but never before their minimum retention time', () => {
     const table = open();
     for (let seq = 1; seq <= 50; seq += 1) write(table, [keyed(seq, `i${seq}`)]);
     write(table, [keyed(51, 'i51', 5_100)]);
@@ -114,7 +114,7 @@ describe('idempotency records in blocks', () => {
     expect([blocksIn(table), seqOf(table, 'i52')]).toEqual([0, null]);
   });
 
-  it('distinguish keys with the same hash', () => {
+  it('are distinguished even if their idempotency keys have the same hash', () => {
     const [one, other] = ['plumless', 'buckeroo'];
     expect(crc32(one)).toBe(crc32(other));
     const table = open();
@@ -126,7 +126,7 @@ describe('idempotency records in blocks', () => {
     expect([seqOf(table, one), seqOf(table, other)]).toEqual([null, 2]);
   });
 
-  it('remain findable when their key hash also occurs more than once in an evicted block', () => {
+  it('are still found after an older block with colliding key hashes is evicted', () => {
     const [one, other] = ['plumless', 'buckeroo'];
     const table = open();
     write(table, [keyed(1, one), keyed(2, other)]);
@@ -149,7 +149,7 @@ describe('idempotency records in blocks', () => {
     expect(seqOf(target, 'd')).toBe(4);
   });
 
-  it('are reported as corrupt by reads and by the scrub, and never treated as evicted', () => {
+  it('are reported as corrupt when their block is corrupt, instead of being treated as missing', () => {
     const table = open();
     write(table, [keyed(1, 'a')]);
     table.database.exec("UPDATE reply_blocks SET replies = replace(replies, '5000', '6000')");

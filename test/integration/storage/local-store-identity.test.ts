@@ -36,7 +36,7 @@ describe('data directory of another worker', () => {
     await store.close();
   });
 
-  it('is taken over when `store-matches-worker` is disabled', async () => {
+  it('is wrongly accepted when the safety rule store-matches-worker is disabled', async () => {
     disableRule('store-matches-worker');
     const store = await open(directory, runOf('worker-1'));
     expect(store.recovered.bootCount).toBe(2);
@@ -44,7 +44,7 @@ describe('data directory of another worker', () => {
   });
 });
 
-describe('metadata for stale disk detection', () => {
+describe('the metadata that detects a disk rolled back to an earlier state', () => {
   let directory: string;
 
   beforeEach(() => {
@@ -63,7 +63,7 @@ describe('metadata for stale disk detection', () => {
     return found;
   }
 
-  it('advances and persists its write position with every epoch promise, synced epoch and log entry', async () => {
+  it('includes a persistent write counter that increases with every epoch change and log entry', async () => {
     const first = await open(directory, { boot: { worker: 'w', runId: 'run-1' } });
     const found = await positions(
       first,
@@ -85,7 +85,7 @@ describe('metadata for stale disk detection', () => {
     await second.close();
   });
 
-  it('keeps the latest 64 boots and the last confirmed deployment ID', () => {
+  it('records the last 64 worker starts and the deployment ID', () => {
     const options = { clusterId: 'c', newStoreId: 'a1' };
     const file = path.join(directory, 'log.db');
     const log = new LogFile(file, options);

@@ -49,7 +49,7 @@ async function end(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-describe('database files locked by another process', () => {
+describe('a local store whose database files are locked by another process', () => {
   it.each(['here', 'on the thread'])(
     'rejects a commit made %s, and accepts the retry after the lock is released',
     async (where) => {
@@ -71,7 +71,7 @@ describe('database files locked by another process', () => {
     },
   );
 
-  it('waits for a locked table and applies the entries after the lock is released', async () => {
+  it('waits while the table file is locked, and applies log entries once the lock is released', async () => {
     const locked: LockedFile[] = [];
     const store = await open(directory, { onLocked: (found) => locked.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
@@ -119,7 +119,7 @@ describe('database files locked by another process', () => {
     await store.close();
   });
 
-  it('identifies a reader that keeps the WAL growing, on Linux', async () => {
+  it('reports which process keeps the WAL growing by holding a read transaction, on Linux', async () => {
     const held: LockedFile[] = [];
     const store = await open(directory, { walBytes: 4_096, onLocked: (found) => held.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
@@ -133,7 +133,7 @@ describe('database files locked by another process', () => {
     await store.close();
   });
 
-  it('does not wait for readers at startup', async () => {
+  it('opens without waiting for other processes that only read the files', async () => {
     const first = await open(directory);
     await submitDone(first, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))]);
     for (const file of ['log.db', 'table.db']) {

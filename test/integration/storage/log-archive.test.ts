@@ -97,7 +97,7 @@ it('the log archive is encrypted with the same key as full backups', async () =>
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
 
-it('log archiving skips ahead when unarchived entries were compacted, and reports the new start position', async () => {
+it('log archiving resumes at the oldest available entry, and reports that position, if unarchived entries were compacted', async () => {
   const logged = createHarness(1e6);
   const { source } = logged;
   for (let count = 0; count < 5; count += 1) source.write(0, {});

@@ -40,7 +40,7 @@ describe('LogBatchQueue', () => {
     expect(batches.bytes).toBe(0);
   });
 
-  it('never moves a command ahead of an earlier read', () => {
+  it('never reorders a write command before a read that was queued earlier', () => {
     const batches = new LogBatchQueue();
     batches.addRead(nothing);
     batches.addRead(nothing);
@@ -58,8 +58,8 @@ describe('LogBatchQueue', () => {
   });
 });
 
-describe('LogCheckpoints', () => {
-  it('requests one background checkpoint, then finishes it and starts a new cycle', () => {
+describe('LogCheckpoints (schedules SQLite WAL checkpoints of the log file)', () => {
+  it('requests one background checkpoint when the WAL grows, and the next only after the WAL has grown again', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 30; commit += 1) checkpoints.onCommit(1);
@@ -74,7 +74,7 @@ describe('LogCheckpoints', () => {
     expect(moves).toBe(2);
   });
 
-  it('requests no new checkpoint while one is waiting to be finished', () => {
+  it('requests no new checkpoint until the previous one is finished', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 15; commit += 1) checkpoints.onCommit(1);
@@ -83,7 +83,7 @@ describe('LogCheckpoints', () => {
     expect(moves).toBe(1);
   });
 
-  it('retries sooner after a reader blocked the checkpoint, and does not wait indefinitely', () => {
+  it('retries sooner if a reader blocked the checkpoint, and forces completion if the WAL keeps growing', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 15; commit += 1) checkpoints.onCommit(1);

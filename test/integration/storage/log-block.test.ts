@@ -143,7 +143,7 @@ describe('a log record that spans several blocks', () => {
     );
   });
 
-  it('is used for entries too large for two to share a block', () => {
+  it('is used for entries that are larger than half a block', () => {
     const half = (blockBytes - blockHeaderBytes) / 2 - entryDescriptorBytes;
     const builder = new BlockBuilder();
     builder.add(1, entryOfSize(1, half));
@@ -163,7 +163,7 @@ describe('a log record that spans several blocks', () => {
     expect(found(blocks)).toHaveLength(2);
   });
 
-  it('holds only as many entries as can be indexed in its first block', () => {
+  it('holds only as many entries as fit in the index in its first block', () => {
     const builder = new MultiBlockRecordBuilder();
     let count = 0;
     for (; builder.fits(entryOfSize(count + 1, 80)); count += 1) builder.add(1, entryOfSize(count + 1, 80));

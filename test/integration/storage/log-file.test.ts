@@ -125,7 +125,7 @@ describe('LogFile', () => {
     }
   });
 
-  it('continues a batch after a rejected command', () => {
+  it('executes the remaining commands of a batch after one is rejected', () => {
     const log = open();
     const commands = [...started, append(1, 5, entries(5, 9, 9)), append(1, 5, entries(5, 4, 4))];
     expect(statuses(log.commit(commands))).toEqual(['done', 'done', 'done', 'refused', 'done']);
@@ -147,7 +147,7 @@ describe('LogFile', () => {
     expect(log.read(2, 1, 1e9)).toEqual([]);
   });
 
-  it('keeps later entries after compaction and reuses the freed block slots', () => {
+  it('keeps the uncompacted entries after a compaction and reuses the freed space', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 1_000))]);
@@ -165,7 +165,7 @@ describe('LogFile', () => {
     expect(seqs(open(database), 1, 601)).toHaveLength(900);
   });
 
-  it('keeps the promised epoch of a deleted replica', () => {
+  it('still rejects older epochs for a partition after its replica is deleted', () => {
     const database = new Database(':memory:');
     open(database).commit([...started, { type: 'delete', partition: 1, recordEpoch: 5 }]);
     const log = open(database);
@@ -175,7 +175,7 @@ describe('LogFile', () => {
     ]);
   });
 
-  it('loses the promised epoch of a deleted replica when `promise-survives-delete` is disabled', () => {
+  it('wrongly accepts an older epoch for a deleted replica when the safety rule promise-survives-delete is disabled', () => {
     const log = open();
     log.commit(started);
     disableRule('promise-survives-delete');
@@ -184,7 +184,7 @@ describe('LogFile', () => {
     expect(statuses(log.commit([promise(1, 4)]))).toEqual(['done']);
   });
 
-  it("marks a replica's log as lost until it is synced again", () => {
+  it('remembers across a restart that a replica lost its log, until the replica is synced from the leader again', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...started, { type: 'loseLog', partition: 1 }]);
@@ -196,7 +196,7 @@ describe('LogFile', () => {
     expect(open(database).recovered(() => 0).replicas[0]).toMatchObject({ lostLog: false, lastSeq: 2 });
   });
 
-  it('persists the read lease, the ring configuration, peer boot records, commit positions and acknowledgments', () => {
+  it('recovers the read lease, ring configuration, peer metadata and commit positions after it is reopened', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
@@ -229,7 +229,7 @@ describe('LogFile', () => {
     expect(recovered.replicas[0]?.tail.map(({ seq }) => seq)).toEqual([3]);
   });
 
-  it('tracks several local stores per peer and keeps the most recently seen', () => {
+  it('records only the most recently seen local store IDs of each peer', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const run = (storeId: string, bootCount = 1) => ({
@@ -252,7 +252,7 @@ describe('LogFile', () => {
     expect(replicas[0]?.acks).toEqual([ack('a', 3), ack('b', 1)]);
   });
 
-  it('preserves peer boots when migrating an older schema', () => {
+  it('preserves the recorded boot counts of peers when migrating from an older schema', () => {
     const database = new Database(':memory:');
     migrate(database, applicationIds.log, logMigrations.slice(0, 1));
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };

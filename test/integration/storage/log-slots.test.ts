@@ -18,8 +18,8 @@ import {
   slotCount,
 } from './log-contents.js';
 
-describe('block slots in the log file', () => {
-  it('let one block be filled across several commits', () => {
+describe('block storage in the replication log file', () => {
+  it('fills one block with the entries of several commits', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit(initialBoot);
@@ -28,7 +28,7 @@ describe('block slots in the log file', () => {
     expect(entriesAfterReopen(database, 1)).toHaveLength(60);
   });
 
-  it('cost exactly one page write per commit', () => {
+  it('writes exactly one SQLite page per small commit', () => {
     const directory = createTempDirectory('memory');
     const file = path.join(directory, 'log.db');
     const log = new LogFile(file, identity);
@@ -42,7 +42,7 @@ describe('block slots in the log file', () => {
     removeTempDirectory(directory);
   });
 
-  it('stay allocated while any of their entries is live', () => {
+  it('frees a block only when all of its entries have been compacted', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 5)), append(2, 5, entries(5, 1, 5))]);
@@ -56,7 +56,7 @@ describe('block slots in the log file', () => {
     expect(entriesAfterReopen(database, 2)).toEqual([[5, 6]]);
   });
 
-  it('store a large entry in several pieces, and ignore obsolete pieces', () => {
+  it('splits a large entry across several blocks, and ignores leftover blocks of compacted entries', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -76,7 +76,7 @@ describe('block slots in the log file', () => {
     expect(open(database).freeSlots).toBe(log.freeSlots);
   });
 
-  it('pack the large entries of one transaction contiguously', () => {
+  it('packs the large entries of one transaction contiguously', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 2))]);
@@ -99,7 +99,7 @@ describe('block slots in the log file', () => {
     expectAllSlotsFree(log);
   });
 
-  it('drop truncated entries from a multi-block record and keep the other entries', () => {
+  it('removes truncated entries from a record that spans several blocks, and keeps the other entries', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -121,7 +121,7 @@ describe('block slots in the log file', () => {
     expectAllSlotsFree(log);
   });
 
-  it('drop truncated entries without affecting other partitions in the same block', () => {
+  it('removes the truncated entries of one partition without affecting other partitions in the same block', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit(initialBoot);
@@ -140,7 +140,7 @@ describe('block slots in the log file', () => {
     expectAllSlotsFree(log);
   });
 
-  it('distinguish the entries of a deleted replica from new entries at the same log positions', () => {
+  it('distinguishes the entries of a deleted replica from new entries at the same log positions', () => {
     const database = new Database(':memory:');
     const log = open(database);
     // A single transaction, so a naive implementation would put all entries into one block.
@@ -164,7 +164,7 @@ describe('block slots in the log file', () => {
     ['a large entry', append(2, 5, [entryOfSize(26, 100_000)])],
     ['an invalid entry', { type: 'ring', version: 1, bytes: new Uint8Array(100_000) }],
   ] as [string, LogCommand][])(
-    'leaves the slots unchanged when there is no space for %s',
+    'leaves the stored blocks unchanged when there is no space for %s',
     (_title, tooMuch) => {
       const database = new Database(':memory:');
       const log = open(database);
@@ -192,7 +192,7 @@ describe('block slots in the log file', () => {
     },
   );
 
-  it('return no entries from a location whose record has since been overwritten', () => {
+  it('returns no entries when reading from a block that has since been reused', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 5))]);
@@ -205,7 +205,7 @@ describe('block slots in the log file', () => {
     expect(reader.read(2, 1, places, 1e9)).toEqual([]);
   });
 
-  it('return entries up to the first missing piece of a multi-block record, and read only the pieces needed', () => {
+  it('returns the entries that precede a missing block in a record that spans several blocks', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -224,7 +224,7 @@ describe('block slots in the log file', () => {
     ]);
   });
 
-  it('prevent the log from opening when their corruption cannot be attributed to a partition', () => {
+  it('refuses to open the log if a corrupt block cannot be attributed to a partition', () => {
     const database = new Database(':memory:');
     open(database).commit([...initialBoot, append(1, 5, entries(5, 1, 3))]);
     const corrupt = (sql: string) => {
@@ -240,7 +240,7 @@ describe('block slots in the log file', () => {
     expect(() => readBlockHeader(null)).toThrow('corrupt');
   });
 
-  it('report which entries were lost when a block was overwritten', () => {
+  it('reports which entries were lost when a block was overwritten', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -266,7 +266,7 @@ describe('block slots in the log file', () => {
     expect(corrupted(large?.slots[4] ?? 0)).toEqual([[1, 63]]);
   });
 
-  it('return those entries of a multi-block record that a lost piece does not affect', () => {
+  it('still returns the unaffected entries when one block of a multi-block record is lost', () => {
     const database = new Database(':memory:');
     const log = open(database);
     const large = [1, 2, 3].map((partition) => append(partition, 5, [entryOfSize(1, 7_000)]));
@@ -305,7 +305,7 @@ describe('block slots in the log file', () => {
     },
   );
 
-  it('do not reuse the numbers of records that are no longer in the file', () => {
+  it('does not mix up the old and new entries of a replica that is deleted and recreated across restarts', () => {
     const database = new Database(':memory:');
     open(database).commit([...initialBoot, append(1, 5, entries(5, 1, 50))]);
     const log = open(database);
@@ -317,7 +317,7 @@ describe('block slots in the log file', () => {
     expect(entriesAfterReopen(database, 2)).toHaveLength(60);
   });
 
-  it('are freed incrementally when a long log is compacted', () => {
+  it('frees blocks incrementally when a long log is compacted', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 50_000)), append(2, 5, entries(5, 1, 9))]);

@@ -35,7 +35,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     return image;
   }
 
-  it('rejects commands individually and returns all results in order', async () => {
+  it('the log store rejects invalid commands individually and returns all results in order', async () => {
     const store = await openHere();
     const order: string[] = [];
     const note = (name: string) => (results: { status: string }[]) => {
@@ -50,7 +50,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('commits a metadata-only `note` command even when no other command follows', async () => {
+  it('the log store persists a commit position update even when no other command follows it', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
     await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] }]);
@@ -61,7 +61,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await again.close();
   });
 
-  it('batches queued commands into one transaction', async () => {
+  it('the log store batches queued commands into one transaction', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const before = store.log.commitCount;
@@ -77,7 +77,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('returns a separate result for each command, regardless of batching', async () => {
+  it('the log store returns a separate result for each command, regardless of batching', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const all: ReturnType<typeof submit>[] = [];
@@ -100,7 +100,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('keeps the WAL small during continuous writes', async () => {
+  it('the log store keeps its SQLite WAL small during continuous writes', async () => {
     const store = await openHere({ walBytes: 256 * 1024 });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     let seq = 0;
@@ -128,7 +128,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('commits on the thread that the commit strategy selects', async () => {
+  it('the log store commits on the thread that the commit strategy selects', async () => {
     const store = await openHere();
     const before = store.log.commitCount;
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
@@ -139,7 +139,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('makes a command durable before reporting its result', async () => {
+  it('the log store makes a command durable before reporting its result', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     for (let seq = 1; seq <= 9; seq += 1) {
@@ -151,7 +151,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('orders a read after all previously submitted commands', async () => {
+  it('the log store executes a read after all previously submitted commands', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 3))]);
     const seen: Promise<number[]>[] = [];
@@ -171,7 +171,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('commits queued commands before closing the file', async () => {
+  it('the log store commits queued commands before closing its file', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5)]);
     const responded: string[] = [];
@@ -186,7 +186,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await again.close();
   });
 
-  it('reports a disk failure once and returns no further results', async () => {
+  it('the log store reports a disk failure once and returns no further results', async () => {
     const failures: Error[] = [];
     const store = await openHere({ onFailure: (error) => failures.push(error) });
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 3))]);

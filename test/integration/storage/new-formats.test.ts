@@ -71,7 +71,7 @@ describe('a log entry in a new data format', () => {
     removeTempDirectory(directory);
   });
 
-  it('triggers the schema upgrade that prevents a rollback only once it is written', () => {
+  it('upgrades the file schema, which prevents a downgrade, only when the first such entry is written', () => {
     const plain = { log: schemaOf(log), table: schemaOf(table) };
     expect(plain).toEqual({
       log: { number: logSchema, hasTable: false },
@@ -95,7 +95,7 @@ describe('a log entry in a new data format', () => {
     expect(content()).toEqual(before);
   });
 
-  it('still allows rollback if the entry is rejected because the disk is full', async () => {
+  it('does not prevent a downgrade if writing it fails because the disk is full', async () => {
     closeBoth();
     openLater(1);
     expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'full' }]);
@@ -105,7 +105,7 @@ describe('a log entry in a new data format', () => {
     await (await open(directory)).close();
   });
 
-  it('is treated as corruption by the previous release when `format-guard-before-entry` is disabled', async () => {
+  it('is mistaken for corruption by the previous release when the safety rule format-guard-before-entry is disabled', async () => {
     disableRule('format-guard-before-entry');
     log.recordBoot();
     log.commit([append(1, 5, [ofNextFormat(2)])]);

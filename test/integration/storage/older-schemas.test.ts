@@ -16,7 +16,7 @@ import { createOldStore, revertToReplyRows } from './older-schemas.js';
 
 const upgradePath = /predates data format 2.*Run release 0\.2\.0 until the data format is 2/;
 
-describe('a log file', () => {
+describe('a log file from an earlier release', () => {
   const format1 = { schema: 3, ringFormat: 1, hasOwnerTables: true, isKilled: true };
   let directory: string;
 
@@ -30,7 +30,7 @@ describe('a log file', () => {
     { ...format1, isKilled: false },
     { ...format1, ringFormat: null, hasOwnerTables: false },
     { ...format1, schema: 2, ringFormat: null },
-  ])('that predates data format 2 is neither opened nor quarantined: %j', async (state) => {
+  ])('in data format 1 is neither opened nor quarantined: %j', async (state) => {
     await createOldStore(directory, state);
     const before = directoryDigests(directory);
     await expect(open(directory)).rejects.toThrow(upgradePath);
@@ -38,13 +38,13 @@ describe('a log file', () => {
     expect(directoryDigests(directory)).toEqual(before);
   });
 
-  it('that predates data format 2 is not treated as corrupt when its table is missing', async () => {
+  it('in data format 1 is rejected as unsupported, not as corrupt, when its table file is missing', async () => {
     await createOldStore(directory, format1);
     rmSync(path.join(directory, 'table.db'));
     await expect(open(directory)).rejects.toMatchObject({ name: 'ForeignStoreError' });
   });
 
-  it('that predates data format 2 is not restored from quarantine', async () => {
+  it('in data format 1 cannot be restored from quarantine', async () => {
     await createOldStore(directory, { ...format1, isKilled: false });
     for (const name of ['log.db', 'table.db'] as const)
       renameSync(path.join(directory, name), path.join(directory, `${name}.disowned-1`));
@@ -56,12 +56,12 @@ describe('a log file', () => {
     expect(directoryDigests(directory)).toEqual(before);
   });
 
-  it('that received entries of data format 2 before the ring configuration that enables the format is rejected', async () => {
+  it('is rejected with upgrade instructions if its ring configuration is still in data format 1, despite a newer schema', async () => {
     await createOldStore(directory, { ...format1, schema: 4 });
     await expect(open(directory)).rejects.toThrow(upgradePath);
   });
 
-  it('that release 0.2.0 created or restored opens even if it has no ring configuration yet', async () => {
+  it('opens without a ring configuration if release 0.2.0 created or restored it', async () => {
     await createOldStore(directory, { ...format1, ringFormat: null });
     const store = await open(directory);
     expect(store.recovered).toMatchObject({ storeId: 'a1', bootCount: 2 });
@@ -92,7 +92,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
     expect(database.prepare('SELECT * FROM replies').all()).toEqual([]);
   });
 
-  it('are kept in a staged snapshot', () => {
+  it('survive the upgrade if they are part of a snapshot that was received but not yet installed', () => {
     const copy = filledTable().openSnapshot(1);
     const target = new TableFile(new Database(':memory:'), options);
     target.stage(1, { number: 7, atSeq: copy.atSeq, chunk: 0, ...copy.read(1_000_000) });

@@ -185,7 +185,7 @@ describe('openStore', () => {
     }
   });
 
-  it('reports data loss when one file is stale or belongs to another local store', async () => {
+  it('reports data loss when the log file or the table file is outdated or belongs to another local store', async () => {
     const store = await open(directory);
     await fill(store);
     const older = imageOf(directory);
@@ -284,7 +284,7 @@ describe('openStore', () => {
     await store.close();
   });
 
-  it('fails on log corruption, and discards the replica or its corrupt entries on restart', async () => {
+  it('reports log corruption as a failure, and discards the corrupt entries or the affected replica at the next start', async () => {
     const failures: Error[] = [];
     const store = await open(directory, { onFailure: (error) => failures.push(error) });
     await fill(store);
@@ -312,7 +312,7 @@ describe('openStore', () => {
     await again.close();
   });
 
-  it('keeps the rows of a replica with a corrupt log until a snapshot replaces them', async () => {
+  it('keeps the table rows of a replica whose log is corrupt until a snapshot replaces them', async () => {
     const store = await open(directory);
     await fill(store);
     const image = imageOf(directory);

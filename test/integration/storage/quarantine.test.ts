@@ -44,7 +44,7 @@ describe('quarantined local stores', () => {
     for (const { bytes } of found) expect(bytes).toBeGreaterThan(8_192);
   });
 
-  it('can be deleted by their sequence number, unless they are marked as retained', async () => {
+  it('can be deleted by number, unless they are retained for manual review', async () => {
     await fill('a1', 'b2', 'c3');
     quarantineLocalStore(directory, 'c', 'w', 'kept');
     await deleteQuarantinedStore(directory, 1);
@@ -52,7 +52,7 @@ describe('quarantined local stores', () => {
     expect((await listQuarantinedStores(directory)).map(({ number }) => number)).toEqual([2, 3]);
   });
 
-  it('are numbered above all existing ones, so that the latest has the highest number', async () => {
+  it('get a number higher than that of any existing quarantined store', async () => {
     await fill('a1', 'b2', 'c3');
     await deleteQuarantinedStore(directory, 1);
     quarantineLocalStore(directory, 'c', 'w');
@@ -60,14 +60,14 @@ describe('quarantined local stores', () => {
   });
 });
 
-describe('recovery from a crash between the two file renames of a quarantine', () => {
+describe('recovery from a crash while a local store is being moved into or out of quarantine', () => {
   /** Simulates a crash after only the first file of a local store was renamed. */
   function interrupt(from: string, to: string, note: string): void {
     renameSync(path.join(directory, from), path.join(directory, to));
     writeFileSync(path.join(directory, note), '');
   }
 
-  it('completes the quarantine, so that no part of a retained store becomes deletable', async () => {
+  it('finishes moving both database files into quarantine, and keeps them marked as retained', async () => {
     await fill('a1', 'b2');
     interrupt('log.db', 'log.db.kept-2', 'put-aside-kept-2');
     expect(await present()).toBe('new');
@@ -81,7 +81,7 @@ describe('recovery from a crash between the two file renames of a quarantine', (
     expect(await present()).toBe('b2');
   });
 
-  it('ignores the marker file if no file was renamed', async () => {
+  it('leaves the local store in place if the crash happened before any file was renamed', async () => {
     await fill('a1');
     writeFileSync(path.join(directory, 'put-aside-kept-1'), '');
     expect(await present()).toBe('a1');
@@ -92,7 +92,7 @@ describe('recovery from a crash between the two file renames of a quarantine', (
     expect(readdirSync(directory).filter((name) => name.startsWith('put-aside'))).toEqual([]);
   });
 
-  it('completes an interrupted unquarantine', async () => {
+  it('finishes an interrupted restore from quarantine', async () => {
     await fill('a1', 'b2');
     quarantineLocalStore(directory, 'c', 'w');
     interrupt('table.db.disowned-1', 'table.db', 'take-back-1');
@@ -129,7 +129,7 @@ describe('restoring a local store from quarantine', () => {
     expect(await present()).toBe('b2');
   });
 
-  it('is deferred to the next start if the worker is running, and is then attempted once', async () => {
+  it('is deferred until the next start if the worker is running, and is not repeated if it fails', async () => {
     await fill('a1', 'b2', 'c3');
     const running = await open(directory);
     expect(requestUnquarantine(directory, 2)).toBe(2);

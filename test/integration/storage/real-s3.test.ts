@@ -45,7 +45,7 @@ describeWith('versitygw')('versitygw', () => {
 
   targetCases(open, () => directory);
 
-  it('stores a backup and restores every row', async () => {
+  it('a backup can be stored on a real S3-compatible server and restored completely', async () => {
     const source = new BackupHarness(20_000, [], await open());
     try {
       for (let key = 0; key < 300; key += 1) source.write(0, { key: `key-${key}`, value: 'x'.repeat(200) });
@@ -77,7 +77,7 @@ describeWith('versitygw')('versitygw', () => {
     }
   });
 
-  it('fails quickly with a wrong secret key', async () => {
+  it('an upload to a real S3-compatible server fails quickly with a wrong secret key', async () => {
     process.env.AWS_SECRET_ACCESS_KEY = 'another';
     const outsider = await open();
     await expect(putAndVerify(outsider, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });

@@ -30,7 +30,7 @@ describe.each([
   const first = migrations[0]?.number ?? 0;
   const last = first + migrations.length - 1;
 
-  it('matches the checked-in reference schema', () => {
+  it('the database schema matches the checked-in reference schema', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
     migrateForDataFormat(latestFormat(), database, migrations);
@@ -41,7 +41,7 @@ describe.each([
     expect(database.pragma('user_version', { simple: true })).toBe(last);
   });
 
-  it('has migrations numbered consecutively, each run once', () => {
+  it('the schema migrations are numbered consecutively, and running them again changes nothing', () => {
     expect(migrations.map(({ number }) => number)).toEqual(migrations.map((_, index) => first + index));
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
@@ -50,7 +50,7 @@ describe.each([
     expect(schemaOf(database)).toBe(before);
   });
 
-  it('migrates from the schema version of the file, and rejects a newer one', () => {
+  it('a schema migration upgrades an older database file and rejects a newer one', () => {
     const database = new Database(':memory:');
     migrate(database, applicationId, migrations);
     const next = { number: last + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
@@ -59,7 +59,7 @@ describe.each([
     expect(() => migrate(database, applicationId, migrations)).toThrow('supports at most');
   });
 
-  it('rejects a database of another application', () => {
+  it('a schema migration rejects a database file of another application', () => {
     const database = new Database(':memory:');
     database.pragma('user_version = 1');
     expect(() => migrate(database, applicationId, migrations)).toThrow(
@@ -67,7 +67,7 @@ describe.each([
     );
   });
 
-  it('changes nothing if a migration fails', () => {
+  it('a failed schema migration leaves the database unchanged', () => {
     const database = new Database(':memory:');
     const broken = { number: last + 1, sql: 'CREATE TABLE half (id INTEGER); nonsense' };
     expect(() => migrate(database, applicationId, [...migrations, broken])).toThrow('syntax');
@@ -108,7 +108,7 @@ describe('refreshView for SQL views', () => {
     expect(shown(database)).toEqual([3]);
   });
 
-  it('does not modify the log of another cluster', () => {
+  it('does not modify a log file that belongs to another cluster', () => {
     const database = new Database(':memory:');
     const identity = { clusterId: 'c', newStoreId: 'a1' };
     new LogFile(database, identity);

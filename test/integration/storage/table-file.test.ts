@@ -78,7 +78,7 @@ describe('TableFile', () => {
     expect(() => table.apply([{ partition: 1, entries: entries(5, 7, 7) }])).toThrow('without gaps');
   });
 
-  it('retains idempotency records by log timestamp and count, regardless of batching', () => {
+  it('retains idempotency records up to their age and count limits, however the log entries are batched', () => {
     const write = fc.record({
       wait: fc.integer({ min: 0, max: 700 }),
       key: fc.constantFrom('', 'i1', 'i2', 'i3', 'i4', 'i5', 'i6'),
@@ -201,7 +201,7 @@ describe('TableFile', () => {
     );
   });
 
-  it('snapshots the state at the time of opening, including an empty partition', () => {
+  it('provides a snapshot that excludes later writes, even for an empty partition', () => {
     const [source, target] = [open(), open()];
     source.apply([{ partition: 1, entries: entries(5, 1, 3) }]);
     const copy = source.openSnapshot(1);

@@ -76,7 +76,7 @@ describe('reclaiming free space in the table file', () => {
     expect([isMuch(38, 300, true), isMuch(37, 300, true)]).toEqual([true, false]);
   });
 
-  it('keeps the sum of free space in the file and on the disk constant', () => {
+  it('does not temporarily consume extra disk space while it shrinks the file', () => {
     const table = openTable();
     fill(table, 100, 80);
     const vacuum = new TableVacuum(table.database, restMs);

@@ -42,7 +42,7 @@ function watchOn({ process, gateway }: WorkerRun, options: Partial<WatchRequest>
   return { events, watch };
 }
 
-describe('a watch on an isolated primary', () => {
+describe('a watch on a primary that is cut off by a network partition', () => {
   function eventsAfterIsolation(): string[] {
     const { primary } = start();
     const { events } = watchOn(primary.run);
@@ -54,12 +54,12 @@ describe('a watch on an isolated primary', () => {
     expect(eventsAfterIsolation()).toEqual(['live', 'ended']);
   });
 
-  it('stays open without events when `watch-needs-quorum` is disabled', () => {
+  it('wrongly stays open without events when the safety rule watch-needs-quorum is disabled', () => {
     disableRule('watch-needs-quorum');
     expect(eventsAfterIsolation()).toEqual(['live']);
   });
 
-  it('is never reported as up to date, although the change feed that it shares is still running', () => {
+  it('is not reported as up to date until the network partition heals', () => {
     const { primary, other } = start();
     const { watch } = watchOn(primary.run);
     run('run 100', `isolate ${primary.number}`, 'run 4000');
@@ -74,7 +74,7 @@ describe('a watch on an isolated primary', () => {
   });
 });
 
-it('a worker keeps idle watches open without renewing the read lease', () => {
+it('idle watches stay open without making the primary renew its read lease', () => {
   const { primary, other } = start();
   const watches = Array.from({ length: 20 }, () => watchOn(other.run));
   run('run 30000');
@@ -85,7 +85,7 @@ it('a worker keeps idle watches open without renewing the read lease', () => {
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
 });
 
-it('a worker reports itself as not ready only while it reaches neither a controller nor a quorum', () => {
+it('a worker fails its readiness probe only while it can reach neither a controller nor a quorum', () => {
   const { primary } = start();
   const { worker } = primary.run;
   const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));

@@ -89,7 +89,7 @@ describeWith('chromium')('the data browser', () => {
     expect(watched.consoleErrors).toEqual([]);
   });
 
-  it('renders markup in values and keys as text', async () => {
+  it('the data browser renders HTML in keys and values as plain text', async () => {
     const watched = await openBrowser(addressOf('markup'));
     const { page } = watched;
     await shown(page).waitFor();
@@ -103,7 +103,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await watched.policyViolations()).toEqual([]);
   });
 
-  it('lists 100 keys per page and shows concurrent writes', async () => {
+  it('the data browser lists 100 keys per page and shows concurrent writes live', async () => {
     const { page } = await openBrowser('#in=many%2F');
     await page.getByText('Showing 100 entries').waitFor();
     await page.getByRole('link', { name: 'Next 100' }).click();
@@ -124,7 +124,7 @@ describeWith('chromium')('the data browser', () => {
     expect(page.url()).toContain('key=many%2F01');
   });
 
-  it('creates, edits and deletes keys and undoes changes, each conditional on the displayed version', async () => {
+  it('the data browser can create, edit and delete a key, and restore an earlier version', async () => {
     const { page } = await openBrowser();
     await button(page, 'New key').click();
     await page.getByLabel('Key', { exact: true }).fill('notes/first');
@@ -160,7 +160,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('notes/first')).toBe('two');
   });
 
-  it('shows both values after a conflicting write, and loses neither', async () => {
+  it('the data browser shows both values when an edit conflicts with another client’s write', async () => {
     await put('shared', 'at first');
     const { page } = await openBrowser(addressOf('shared'));
     await button(page, 'Edit').click();
@@ -185,7 +185,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('shared')).toBe('newer');
   });
 
-  it('does not base an edit on a version that was never displayed', async () => {
+  it('the data browser does not overwrite a concurrent change that the user has not seen', async () => {
     await put('raced', 'at first');
     const watched = await openBrowser();
     const { page } = watched;
@@ -210,7 +210,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('raced')).toBe('theirs');
   });
 
-  it('asks for confirmation before discarding unsaved changes', async () => {
+  it('the data browser asks for confirmation before discarding unsaved changes', async () => {
     await put('drafts/1', 'one');
     await put('drafts/2', 'two');
     const { page } = await openBrowser('#in=drafts%2F');
@@ -257,7 +257,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('drafts/1')).toBe('one');
   });
 
-  it('links to the status page and back', async () => {
+  it('the data browser links a key to the status page, which links back to the key', async () => {
     const { page } = await openBrowser(addressOf('users/42'));
     await page.getByRole('link', { name: 'View on ring' }).click();
     const { partition } = await cluster.explain('users%2F42');

@@ -74,7 +74,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     await button(page, 'Continue').click();
   }
 
-  it('asks for a token, keeps it only in memory, and shows only the permitted actions', async () => {
+  it('the data browser asks for a token, keeps it only in memory, and shows only the permitted actions', async () => {
     const watched = await enterBy(`${url}/ui/`);
     const { page } = watched;
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();
@@ -102,7 +102,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     expect(await watched.policyViolations()).toEqual([]);
   });
 
-  it('keeps unsaved changes when the token is revoked and the user enters a new one', async () => {
+  it('the data browser keeps unsaved changes when the token is revoked and the user enters a new one', async () => {
     const { page } = await enterBy(`${url}/ui/#key=shop%2F1`);
     await enter(page, writer);
     await button(page, 'Edit').click();
@@ -121,7 +121,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     }
   });
 
-  it('needs no sign-in when opened through `kvorum ui`, which supplies the CA and the token', async () => {
+  it('the data browser needs no sign-in when opened through `kvorum ui`, which supplies the CA and the token', async () => {
     const environment = { KVORUM_CA: certificates.caFile, KVORUM_TOKEN: writer };
     const { page } = await enterBy(await startUi(['--endpoint', url, '--timeout', '60s'], environment));
     await page.getByRole('link', { name: 'shop/' }).click();

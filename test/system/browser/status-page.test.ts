@@ -68,7 +68,7 @@ describeWith('chromium')('the status page', () => {
     },
   );
 
-  it('shows the same partition and primary for a key as the workers report', async () => {
+  it('the status page shows the same partition and primary for a key as the workers report', async () => {
     const { page } = await view('light', 1_440);
     for (const key of ['greeting', 'user-{42}/cart', 'naïve ключ']) {
       await page.fill('#key', key);
@@ -78,7 +78,7 @@ describeWith('chromium')('the status page', () => {
     expect(await page.locator('#key-answer').innerText()).not.toContain('tag');
   });
 
-  it('clears the key lookup field when the user clicks the ring diagram', async () => {
+  it('the status page clears the key lookup field when the user clicks the ring diagram', async () => {
     const { page } = await view('light', 1_440);
     await page.fill('#key', 'greeting');
     await page.getByText(/^Partition \d+: /).waitFor();
@@ -94,13 +94,13 @@ describeWith('chromium')('the status page', () => {
     expect(await page.inputValue('#key')).toBe('');
   });
 
-  it('shows whether each worker is safe to restart', async () => {
+  it('the status page shows whether each worker is safe to restart', async () => {
     const { page } = await view('light', 1_440);
     await page.getByText('Any one worker can be restarted now.').waitFor({ timeout: waitMs });
     expect(await page.locator('td.restart').allInnerTexts()).toEqual(['safe', 'safe', 'safe', 'safe']);
   });
 
-  it('is fully operable by keyboard', async () => {
+  it('the status page is fully operable by keyboard', async () => {
     const { page } = await view('dark', 1_440);
     const reached: string[] = [];
     for (let step = 0; step < 12; step += 1) {
@@ -131,7 +131,7 @@ describeWith('chromium')('the status page', () => {
     expect(await page.locator('.lane.dim').count()).toBe(3);
   });
 
-  it('shows a failover and the recovery to full replication without a reload', async () => {
+  it('the status page shows a failover and the recovery to full replication without a reload', async () => {
     const watched = await view('light', 1_440);
     const { page } = watched;
     await page.locator('body[data-condition="healthy"]').waitFor({ timeout: waitMs });
@@ -166,7 +166,7 @@ describeWith('chromium')('the status page', () => {
     expect(await watched.axeViolations()).toEqual([]);
   });
 
-  it('reports a lost connection to the controller, and resumes when it returns', async () => {
+  it('the status page reports a lost connection to the controller, and resumes when the controller returns', async () => {
     const { page } = await view('dark', 390);
     const pid = await cluster.controllerPid();
     process.kill(pid, 'SIGSTOP');

@@ -105,7 +105,7 @@ describe('no process of the command outlives the lock', () => {
   });
 });
 
-it('`consume` stops the processes of a job on SIGTERM, and does not count the attempt', async () => {
+it('on SIGTERM, `kvorum consume` stops the child processes of the current job and does not count the delivery attempt', async () => {
   await enqueue(kv, '{jobs}/', 'job');
   const consumer = cli('consume', '{jobs}/', '--', 'sh', '-c', 'sh loop job; true');
   const pid = await pidOf('job');

@@ -8,7 +8,7 @@ import { program } from './command.js';
 it.each([
   ['given to status', (url: string) => ['status', '--controller', url]],
   ['discovered by backup', () => ['backup']],
-])('does not send KVORUM_TOKEN to a controller %s', async (_title, options) => {
+])('the CLI does not send KVORUM_TOKEN to a controller %s', async (_title, options) => {
   const received: (string | undefined)[] = [];
   const controller = createServer((request, response) => {
     received.push(request.headers.authorization);

@@ -99,7 +99,7 @@ describe('the CLI with a cluster in Kubernetes', () => {
     await stopUiProcesses();
   });
 
-  it('never guesses which cluster is meant, and does not report a failed cluster lookup as a missing key', async () => {
+  it('exits with an error code other than "key not found" if the target cluster is ambiguous or cannot be found', async () => {
     const endings = {
       'get absent': 1,
       'get key -n two': 2,

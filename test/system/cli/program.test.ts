@@ -9,7 +9,7 @@ import { kvorum, program } from './command.js';
 
 const launcher = path.resolve(import.meta.dirname, '../../../cli/local/main.js');
 
-describe('kvorum', () => {
+describe('the kvorum CLI', () => {
   it('completes commands and options in bash', async () => {
     const { code, stdout } = await kvorum(['completion', 'bash']);
     expect(code).toBe(0);

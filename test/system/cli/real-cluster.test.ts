@@ -49,7 +49,7 @@ function codesOf(...lines: string[][]): Promise<number[]> {
   return Promise.all(lines.map((args) => codeOf(...args)));
 }
 
-describe('kvorum', () => {
+describe('the kvorum CLI with a real cluster', () => {
   it('reports through its exit code whether a key exists and a precondition is met', async () => {
     expect(await codesOf(['get', 'lock'], ['rm', 'lock'])).toEqual([1, 1]);
     expect(await codeOf('put', 'lock', 'mine', '--if-absent')).toBe(0);
@@ -84,7 +84,7 @@ describe('kvorum', () => {
     expect(await run(['get', 'empty'])).toMatchObject({ code: 0, stdout: Buffer.alloc(0), stderr: '' });
   });
 
-  it('chooses the content type by where the value comes from', async () => {
+  it('stores an argument as text/plain and stdin as application/octet-stream, unless --content-type is given', async () => {
     const typeOf = async (key: string) =>
       (await fetch(`${cluster.workerUrl(1)}/v1/kv/${key}`)).headers.get('content-type');
     await run(['put', 'typed', 'text']);
@@ -106,7 +106,7 @@ describe('kvorum', () => {
     expect(found).toMatchObject(keys.map((key) => ({ key, value: `value of ${key}` })));
   });
 
-  it('lists, increments and runs transactions, and exits with 1 if a condition fails', async () => {
+  it('supports `ls`, `incr` and `txn`, and exits with 1 if a condition fails', async () => {
     const textOf = async (...args: string[]) => (await run(args)).stdout.toString();
     for (const key of ['list/a', 'list/b/1', 'list/b/2']) await store.put(key, 'value');
     const lists = await Promise.all([textOf('ls', 'list/'), textOf('ls', '-r', 'list/b')]);
@@ -139,7 +139,7 @@ describe('kvorum', () => {
     expect((await store.collection('file/', bytes).get('bytes'))?.value).toEqual(allBytes);
   });
 
-  it('runs a command under a lock and exits with its exit code', async () => {
+  it('runs a command while holding a lock, and exits with the exit code of that command', async () => {
     const script = `test -n "$KVORUM_LOCK_TOKEN" && exit 7`;
     expect(await codeOf('lock', 'job', '--', 'sh', '-c', script)).toBe(7);
     expect(await codeOf('lock', 'job', '--', 'no-such-command')).toBe(2);
@@ -167,7 +167,7 @@ describe('kvorum', () => {
     expect((await claim(store, '{cli}/'))?.attempt).toBe(1);
   });
 
-  it('exits with 1 when jobs are dead-lettered, lists them and redrives them', async () => {
+  it('exits with 1 when jobs are moved to the dead-letter queue, and can list and redrive those jobs', async () => {
     const key = (await run(['enqueue', '{dlq}/', 'poison', '--delay', '300ms'])).stdout.toString().trim();
     const options = ['--until-empty', '--max-attempts', '2', '--retry-after', '100ms'];
     const worked = await run([
@@ -227,7 +227,7 @@ describe('kvorum', () => {
     expect(await store.get('tm')).toBeDefined();
   });
 
-  it('restores a compacted version from the log archive', async () => {
+  it('restores an old version of a key from the log archive after it was compacted from the log', async () => {
     const logged = new LogArchiveHarness(1e6);
     try {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
@@ -330,7 +330,7 @@ describe('kvorum', () => {
     expect(loaded.filter((url) => url.includes('/cli/local/'))).toEqual([]);
   });
 
-  it('imports a file and watches through Kubernetes while pods are deleted', async () => {
+  it('completes an import and a watch through Kubernetes port forwarding while pods are being deleted', async () => {
     const portOf = (ordinal: number) => Number(new URL(cluster.workerUrl(ordinal)).port);
     const kubernetes = await FakeKubernetes.start(portOf);
     const environment = { KUBECONFIG: kubernetes.kubeconfig };

@@ -56,7 +56,7 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
     return code;
   }
 
-  it(`exits with 3 if the connection is refused, and with ${unsure} if no complete response arrives`, async () => {
+  it(`the CLI exits with 3 if the connection is refused, and with ${unsure} if no complete response arrives`, async () => {
     const { url, close } = await hostile('is silent');
     close();
     const names = Object.keys(serverFaults) as (keyof typeof serverFaults)[];
@@ -66,13 +66,13 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
     expect(silent).toEqual(names.map((name) => [name, unsure]));
   });
 
-  it('exits with 2 if the request cannot be sent', async () => {
+  it('the CLI exits with 2 if the endpoint or the token is malformed', async () => {
     const addresses = ['localhost:74011', 'localhost:6000', 'ftp://store'];
     expect(await Promise.all(addresses.map((address) => codeAt(address)))).toEqual([2, 2, 2]);
     expect((await kvorum(words, { environment: { KVORUM_TOKEN: 'clé' } })).code).toBe(2);
   });
 
-  it('maps each error response to its exit code', async () => {
+  it('the CLI maps each HTTP error response to its exit code', async () => {
     const found = responses.map(async ({ status, code }) => {
       const { url, close } = await startStubServer(status, code);
       closers.push(close);

@@ -88,7 +88,7 @@ async function follow(kv: Collection<string>): Promise<string[]> {
 }
 
 /**
- * Compares writes with watch events, per key. Of the writes before the watch started, only the last is
+ * Compares writes with watch events, per key. Only the last write before the start of the watch is
  * delivered.
  */
 function missedIn(written: readonly string[], delivered: readonly string[]): string[] {

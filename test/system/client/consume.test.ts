@@ -20,7 +20,7 @@ afterEach(() => {
   jest.restoreAllMocks();
 });
 
-it('`consume` releases a job whose claim request is aborted in transit, without counting a delivery attempt', async () => {
+it('aborting a `claim` call in flight releases the claimed job without counting a delivery attempt', async () => {
   const store = new MemoryStore();
   const aborting = new AbortController();
   const fetch: Fetch = async (url, init) => {
@@ -137,7 +137,7 @@ it('the callback of a lock runs even if the lock request was retried for longer 
   expect(await withLock(connectWithSlowFailure(new MemoryStore()), 'lock', () => 'done')).toBe('done');
 });
 
-it.each([0, 1.5, NaN])('rejects a concurrency of %d', async (concurrency) => {
+it.each([0, 1.5, NaN])('`consume` rejects a concurrency of %d', async (concurrency) => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   await expect(consume(kv, queue, () => undefined, { concurrency })).rejects.toThrow(InvalidRequestError);
 });

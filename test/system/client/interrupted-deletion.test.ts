@@ -20,7 +20,7 @@ async function interrupted() {
   return { kv: connect('http://store', { fetch }), direct, version };
 }
 
-it('a delete whose retry fails its condition reports a conflict with an unknown outcome, as dependent keys may be gone', async () => {
+it('a conditional delete that conflicts on retry reports an unknown outcome, because the first try may have deleted dependent keys', async () => {
   const { kv, version } = await interrupted();
   const deletion = kv.delete('{s}', { ifMatch: version });
   await expect(deletion).rejects.toThrow(ConflictError);
@@ -33,7 +33,7 @@ it('a delete reports that nothing was applied if its first attempt fails the con
   await expect(direct.delete('{s}', { ifMatch: version })).rejects.toMatchObject({ applied: 'nothing' });
 });
 
-it('an interrupted transaction that deletes a key fails instead of running again after a conflict', async () => {
+it('a transaction that deletes a key reports an unknown outcome, instead of rerunning, if it is interrupted and then conflicts', async () => {
   const { kv } = await interrupted();
   const cleanup = transaction(kv, async (t) => {
     if ((await t.get('{s}'))?.value === 'idle') t.delete('{s}');
@@ -41,7 +41,7 @@ it('an interrupted transaction that deletes a key fails instead of running again
   await expect(cleanup).rejects.toThrow(UnknownOutcomeError);
 });
 
-it('an interrupted transaction that deletes no key runs again after a conflict', async () => {
+it('a transaction that deletes no key is rerun if it is interrupted and then conflicts', async () => {
   const { kv } = await interrupted();
   await transaction(kv, async (t) => t.put('{s}', `was ${(await t.get('{s}'))?.value}`));
   expect((await kv.get('{s}'))?.value).toBe('was active');

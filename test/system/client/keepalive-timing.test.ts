@@ -24,7 +24,7 @@ describe('the keepalive timing of a lock', () => {
     expect(remainingHoldMs(timing, after(14_000))).toBe(0);
   });
 
-  it('uses whichever clock has advanced further, because one may have stopped', () => {
+  it('measures elapsed time by the monotonic or the wall clock, whichever has advanced further', () => {
     expect(remainingHoldMs(timing, after(1_000, 13_400))).toBe(100);
     expect(remainingHoldMs(timing, after(13_400, -60_000))).toBe(100);
   });
@@ -44,7 +44,7 @@ describe('the keepalive timing of a lock', () => {
   });
 });
 
-it('a lock is lost if the host sleeps for longer than its TTL', async () => {
+it('`withLock` throws LockLostError if the host sleeps for longer than the TTL of the lock', async () => {
   const kv = memoryStore();
   const now = jest.spyOn(Date, 'now');
   try {

@@ -23,12 +23,15 @@ it.each<[string, string, string, Call]>([
     'onConflict',
     (kv, options) => importKeys(kv, ['{"key":"k","value":"v"}\n'], { partial: true, ...options }),
   ],
-])('%s rejects "%s", suggests "%s" and stores nothing', async (_name, former, current, call) => {
-  const kv = memoryStore();
-  await expect(call(kv, { [former]: '{a}owner' })).rejects.toMatchObject({
-    name: 'InvalidRequestError',
-    applied: 'nothing',
-    message: `The option "${former}" was renamed to "${current}"`,
-  });
-  expect(await count(kv)).toBe(0);
-});
+])(
+  '%s rejects the renamed option "%s", suggests "%s" and stores nothing',
+  async (_name, former, current, call) => {
+    const kv = memoryStore();
+    await expect(call(kv, { [former]: '{a}owner' })).rejects.toMatchObject({
+      name: 'InvalidRequestError',
+      applied: 'nothing',
+      message: `The option "${former}" was renamed to "${current}"`,
+    });
+    expect(await count(kv)).toBe(0);
+  },
+);

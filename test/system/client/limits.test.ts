@@ -91,7 +91,7 @@ describe('a client library call', () => {
     },
   );
 
-  it('to any exported function terminates if the response stalls', async () => {
+  it('fails with an error instead of hanging if the response body stalls, for every exported function', async () => {
     const exported = Object.entries(client).filter(([, one]) => typeof one === 'function');
     const calls = exported.map(([name]) => name).filter((name) => !name.endsWith('Error'));
     expect(calls.sort()).toEqual([...Object.keys(functions), ...others].sort());
@@ -139,7 +139,7 @@ describe('a client library call', () => {
     expect(requested).toEqual([]);
   });
 
-  it('that `fetch` cannot send is rejected, with nothing applied', async () => {
+  it('fails with InvalidRequestError and sends nothing if a header value is invalid', async () => {
     const { fetch, requested } = storeBeside(() => undefined);
     const kv = connect('http://store', { fetch, timeoutMs });
     const calls = [

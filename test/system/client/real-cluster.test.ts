@@ -41,7 +41,7 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-describe('a real cluster', () => {
+describe('the client library with a real cluster', () => {
   it.each(clientCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
     await expect(runCase(one, connect(urls), number)).resolves.toBeUndefined();
   });
@@ -55,7 +55,7 @@ describe('a real cluster', () => {
     if (document === 'README.md') expect(outputs[0]).toContain(`value: 'ada'`);
   });
 
-  it('delivers each watch event exactly once, wherever a response is truncated', async () => {
+  it('delivers each watch event exactly once, no matter at which byte a response is truncated', async () => {
     const ways = await TruncatingProxies.to(urls);
     try {
       const reported: string[] = [];
@@ -72,7 +72,7 @@ describe('a real cluster', () => {
     }
   });
 
-  it(`keeps its guarantees for ${programs} writers with ${writes} writes and for other workloads while workers are killed`, async () => {
+  it(`keeps its consistency guarantees under concurrent workloads while workers are killed (${programs} writers, ${writes} writes)`, async () => {
     const file = path.join(directory, 'rows');
     writeFileSync(file, exportedRows(rows));
     const command = async (...args: string[]) => {

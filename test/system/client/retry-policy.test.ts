@@ -76,7 +76,7 @@ describe('the client’s retry policy after a failed attempt', () => {
     expect(after(read, [later], { remainingMs: 900 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('does not retry a write shortly before its timeout if the write is known not to have been applied', () => {
+  it('gives up on a write that is known not to have been applied when too little time remains for a retry', () => {
     expect(after(write, [noQuorum], { remainingMs: 4_900 })).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
@@ -86,7 +86,7 @@ describe('the client’s retry policy after a failed attempt', () => {
     expect(after(read, [rejected, rejected], late)).toMatchObject({ type: 'repeat' });
   });
 
-  it('retries the first broken connection immediately, and later ones with backoff and at the cost of retry budget', () => {
+  it('retries immediately after the first broken connection, and with backoff and a retry budget after later ones', () => {
     expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, switchEndpoint: true, cost: 0 });
     expect(after(write, [broken], { credit: 0 })).toMatchObject({ type: 'repeat' });
     expect(after(write, [broken, broken])).toMatchObject({ type: 'repeat', pauseMs: 100, cost: 1 });
@@ -96,7 +96,7 @@ describe('the client’s retry policy after a failed attempt', () => {
     expect(after(write, [broken, broken], late)).toEqual({ type: 'fail', applied: 'unknown' });
   });
 
-  it('spends no retry budget on unsent requests, and backs off for up to a second', () => {
+  it('does not charge the retry budget for refused connections, and backs off for at most a second', () => {
     const many = Array.from({ length: 30 }, () => rejected);
     expect(after(write, many, { credit: 0, random: 1 })).toMatchObject({ pauseMs: 1_000, cost: 0 });
     expect(after(write, many, { remainingMs: 0 })).toEqual({ type: 'fail', applied: 'nothing' });
@@ -112,19 +112,19 @@ describe('the client’s retry policy after a failed attempt', () => {
   });
 });
 
-describe('the `applied` field of the error after an attempt that got no response', () => {
+describe('the `applied` field of a client error after a request got no response', () => {
   it.each([
     ['a precondition that may be met later', conflict],
     ['an absent key, which may exist when the first attempt arrives', absent],
     ['a rejection', response(413, 'value-too-large')],
-  ])('is unknown after %s', (_, outcome) => {
+  ])('is "unknown" if the retry fails because of %s', (_, outcome) => {
     expect(after(write, [broken, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
     expect(after(write, [silent, outcome])).toEqual({ type: 'fail', applied: 'unknown' });
     expect(after(write, [broken, { type: 'unsendable' }])).toEqual({ type: 'fail', applied: 'unknown' });
     expect(after(write, [rejected, outcome])).not.toMatchObject({ applied: 'unknown' });
   });
 
-  it('is "nothing" if the write requires a version that has since been replaced', () => {
+  it('is "nothing" if the write requires a specific version and its retry fails with a version conflict', () => {
     const call = { ...write, hasVersionCondition: true };
     expect(after(call, [broken, conflict])).toEqual({ type: 'fail', applied: 'nothing' });
   });
@@ -136,7 +136,7 @@ describe('the `applied` field of the error after an attempt that got no response
 });
 
 describe('a client', () => {
-  it('has a budget of ten retries, refilled by one per ten requests and one per second', () => {
+  it('has a retry budget of ten, which regains one retry per ten requests and one per second', () => {
     const budget = new RetryBudget();
     for (let request = 0; request < 1_000; request += 1) budget.recordRequest();
     expect(budget.available(0)).toBe(10);

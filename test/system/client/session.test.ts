@@ -37,8 +37,8 @@ function delayed(store: MemoryStore) {
 const anyReplica = 'consistency=eventual';
 const primary = '';
 
-describe('a client session', () => {
-  it('reads from any replica that has the versions that the session has written or read', async () => {
+describe('a client session with read-your-writes consistency', () => {
+  it('reads its own writes from any replica by sending the written version as `minVersion`', async () => {
     const { kv, session, reads } = storeOf();
     await session.get('key');
     const { version } = await session.put('key', 'value');
@@ -47,7 +47,7 @@ describe('a client session', () => {
     expect(reads).toEqual([anyReplica, `minVersion=${version}`, primary]);
   });
 
-  it('reads from the primary after a failed write, until the primary has responded', async () => {
+  it('sends the next read of a key to the primary after a write to that key has failed', async () => {
     const { session, others, reads, instead } = storeOf();
     const first = await session.put('key', 'old');
     const broken = () => Promise.reject(new Error('broken'));
@@ -70,7 +70,7 @@ describe('a client session', () => {
     }
   });
 
-  it('does not treat a read that started before a failed write as current', async () => {
+  it('still reads from the primary after a failed write, even if an earlier read completes in the meantime', async () => {
     const { session, reads, instead, store } = storeOf();
     await session.put('key', 'old');
     const { fetch, give } = delayed(store);
@@ -83,7 +83,7 @@ describe('a client session', () => {
     expect(reads.at(-1)).toBe(primary);
   });
 
-  it('requires the later of its own and the caller’s minimum version, and none for a linearizable read', async () => {
+  it('sends the higher of its own and the caller’s `minVersion`, and no `minVersion` for a linearizable read', async () => {
     const { session, reads } = storeOf();
     const { version } = await session.put('key', 'value');
     await session.get('key', { minVersion: '1-0' });
@@ -96,7 +96,7 @@ describe('a client session', () => {
     expect(reads).toEqual([...versions, primary, primary]);
   });
 
-  it('records that a key was absent, even after a delete that found nothing', async () => {
+  it('reads a key from the primary after a delete has found that key missing', async () => {
     const { session, others, reads } = storeOf();
     await session.put('key', 'value');
     await others.delete('key');
@@ -106,7 +106,7 @@ describe('a client session', () => {
     expect(reads).toEqual([primary, primary]);
   });
 
-  it('still remembers that a key was absent when an older response arrives late', async () => {
+  it('reads a key from the primary once it has seen the key missing, even if an older response arrives late', async () => {
     const { session, others, reads, instead, store } = storeOf();
     await others.put('key', 'value');
     const { fetch, give } = delayed(store);
@@ -120,7 +120,7 @@ describe('a client session', () => {
     expect(reads).toEqual([anyReplica, anyReplica, primary]);
   });
 
-  it('reads from the primary for keys whose versions it may have evicted from memory', async () => {
+  it('reads untracked keys from the primary once it has seen more keys than it can track', async () => {
     const { session, reads } = storeOf();
     for (let key = 0; key <= 1_000; key += 1) await session.get(`key ${key}`);
     reads.length = 0;

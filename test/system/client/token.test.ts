@@ -20,8 +20,8 @@ function guarded(allowed: Set<string>) {
   return { fetch, seen };
 }
 
-describe('the client’s bearer token', () => {
-  it('is sent with every request, and is refreshed when the cluster rejects it', async () => {
+describe('bearer token handling in the client library', () => {
+  it('sends the token with every request, and refreshes it when the cluster rejects it', async () => {
     const allowed = new Set(['Bearer first']);
     const { fetch, seen } = guarded(allowed);
     const tokens = ['first', 'second', 'third'];
@@ -37,7 +37,7 @@ describe('the client’s bearer token', () => {
     expect(seen.slice(2)).toEqual(['first', 'second', 'second', 'third'].map((token) => `Bearer ${token}`));
   });
 
-  it('that was revoked is refreshed once for all rejected calls', async () => {
+  it('refreshes a revoked token only once for many concurrently rejected calls', async () => {
     const { fetch, seen } = guarded(new Set(['Bearer second']));
     // Stagger the rejections, so that the last arrives long after the token was refreshed.
     let requests = 0;
@@ -59,7 +59,7 @@ describe('the client’s bearer token', () => {
     expect(seen.length).toBe(40);
   });
 
-  it('that is rejected again fails each call after its second request', async () => {
+  it('fails a call after one retry if the refreshed token is rejected too', async () => {
     const { fetch, seen } = guarded(new Set());
     const kv = connect('http://store', { fetch, token: () => 'revoked' });
     const calls = Array.from({ length: 20 }, (_, key) => kv.get(String(key)));
@@ -67,7 +67,7 @@ describe('the client’s bearer token', () => {
     expect(seen.length).toBe(40);
   });
 
-  it('that is a fixed string is not retried', async () => {
+  it('does not retry a rejected call if the token is a fixed string that cannot be refreshed', async () => {
     const { fetch, seen } = guarded(new Set());
     const call = connect('http://store', { fetch, token: 'fixed' }).put('key', 'value');
     await expect(call).rejects.toMatchObject({ applied: 'nothing', attempts: 1 });

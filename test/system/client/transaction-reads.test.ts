@@ -44,7 +44,7 @@ describe('a transaction callback that throws', () => {
 });
 
 describe('an undecodable value that a conflicting writer stores during a transaction', () => {
-  it('is decoded only when the transaction callback reads it, so that no promise rejection goes unhandled', async () => {
+  it('is decoded only when the transaction callback reads it, which avoids an unhandled promise rejection', async () => {
     const { kv } = await accounts();
     const events: string[] = [];
     const decode = (bytes: Uint8Array) => (events.push('decode'), json().decode(bytes));

@@ -40,7 +40,7 @@ function rejection(status: number, code: string): Awaited<ReturnType<Fetch>> {
 
 afterEach(() => void jest.useRealTimers());
 
-describe('a watch', () => {
+describe('a watch in the client library', () => {
   it.each([429, 502, 503])('resumes after 40 seconds of %i responses', async (status) => {
     jest.useFakeTimers();
     let isDown = true;
@@ -55,7 +55,7 @@ describe('a watch', () => {
     expect(received).toEqual([{ type: 'synced' }]);
   });
 
-  it('outlasts an outage shorter than timeoutMs that begins late in a poll', async () => {
+  it('survives an outage shorter than timeoutMs, even if the outage starts near the end of a long poll', async () => {
     jest.useFakeTimers();
     let isDown = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
@@ -84,7 +84,7 @@ describe('a watch', () => {
     expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'a' });
   });
 
-  it('includes writes by other clients once it is ready, and does not poll until the caller iterates over it', async () => {
+  it('delivers all writes made after `ready` resolves, even if the caller starts iterating later', async () => {
     const requests: string[] = [];
     const { kv, far } = twoWays((url, deliver) => (requests.push(url.search), deliver()));
     const changes = watchKeys(far.collection('x/'), { key: 'b' });
@@ -95,7 +95,7 @@ describe('a watch', () => {
     expect((await changes.next()).value).toEqual({ type: 'put', key: 'b', version });
   });
 
-  it('reports a failed start at the first iteration, without blocking writes', async () => {
+  it('throws an error from its initial request only when the caller starts iterating', async () => {
     const { far } = twoWays(async (url, deliver) =>
       url.pathname === '/v1/watch' ? rejection(403, 'forbidden') : deliver(),
     );
@@ -105,7 +105,7 @@ describe('a watch', () => {
     await expect(changes.next()).rejects.toThrow(AccessError);
   });
 
-  it('does not deliver a value from the initial listing again after an empty poll that was still catching up', async () => {
+  it('does not deliver a value from the initial listing twice if the first poll returns no changes', async () => {
     let polls = 0;
     const { kv, far } = twoWays(async (url, deliver) => {
       if (url.pathname === '/v1/keys') await kv.put('a', 'listed');
@@ -145,7 +145,7 @@ describe('a watch', () => {
     expect(events).toEqual(Array.from({ length: writes }, (_, index) => String(index + 1)));
   });
 
-  it('resets and relists after history compaction if `initial` is set, and otherwise throws', async () => {
+  it('lists the keys again after a history-compacted error if `initial` is set, and otherwise throws the error', async () => {
     let isGone = false;
     const { kv, far } = twoWays(async (url, deliver) => {
       if (!isGone || !url.searchParams.has('since')) return deliver();
@@ -240,7 +240,7 @@ describe('a value that the codec rejects', () => {
     expect([value?.key, skipped]).toEqual(['b', ['a']]);
   });
 
-  it('does not make a batch report that its writes were not applied', async () => {
+  it('makes a batch fail with an unknown outcome, because the writes of the batch may have been applied', async () => {
     const { flags } = await flagsWithInvalidValue();
     const operations = [{ op: 'delete', key: 'b' } as const, { op: 'get', key: 'a' } as const];
     await expect(batch(flags, operations)).rejects.toMatchObject({ key: 'a', applied: 'unknown' });
@@ -260,7 +260,7 @@ describe('a lock', () => {
     expect(seen).toEqual([false, true]);
   });
 
-  it('is released if the caller aborts while the grant is in transit', async () => {
+  it('is released if the caller aborts after the server has granted it but before the response arrives', async () => {
     const stopping = new AbortController();
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = await deliver();

@@ -92,7 +92,7 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
   const keyChoices = name === 'encrypted' ? [true, false] : [true];
   const history = ['last', 'third', 'second', 'first'];
 
-  it('passes every check while it is intact', async () => {
+  it('an intact backup can be restored and passes verification', async () => {
     const { folder, latestMs } = archives[name];
     expect(await restore(folder)).toEqual(latestData);
     expect(await restorePrefix(folder, Date.now())).toEqual(latestData);
@@ -112,30 +112,33 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
   describe.each(applicable)('%s', (corruptionName, damage) => {
     const needed = recorded.fileKinds.filter((kind) => !kind.startsWith('older') && kind !== 'pointer');
 
-    it.each(needed)('%s: verify and restore fail and name the latest intact point', async (kind) => {
-      const archive = archives[name];
-      const directory = await corruptedCopy(archive, kind, damage);
-      const message = await restore(directory).then(JSON.stringify, messageOf);
-      const intact = suggestion(message);
-      expect([message, intact.at]).toEqual([message, archive.files[kind].intactMs]);
-      for (const hasKey of keyChoices)
-        expect((await verify(directory, {}, hasKey)).problems).toEqual([message]);
-      expect((await verify(directory, { all: true }, false)).problems).toContain(message);
-      expect((await verify(directory, intact, false)).problems).toEqual([]);
-      expect(suggestion(await restorePrefix(directory, Date.now()).then(JSON.stringify, messageOf))).toEqual(
-        intact,
-      );
-      expect(await restore(directory, intact)).toEqual(await restore(archive.folder, { at: intact.at }));
-      if (kind.endsWith('mark'))
-        await expect(historyOf(directory)).rejects.toMatchObject({ name: 'CorruptBackupError' });
-      else
-        expect([history, 'CorruptBackupError']).toContainEqual(
-          await historyOf(directory).catch((error: unknown) => (error as Error).name),
-        );
-    });
+    it.each(needed)(
+      '%s: verification and restore fail, and name the latest intact recovery point',
+      async (kind) => {
+        const archive = archives[name];
+        const directory = await corruptedCopy(archive, kind, damage);
+        const message = await restore(directory).then(JSON.stringify, messageOf);
+        const intact = suggestion(message);
+        expect([message, intact.at]).toEqual([message, archive.files[kind].intactMs]);
+        for (const hasKey of keyChoices)
+          expect((await verify(directory, {}, hasKey)).problems).toEqual([message]);
+        expect((await verify(directory, { all: true }, false)).problems).toContain(message);
+        expect((await verify(directory, intact, false)).problems).toEqual([]);
+        expect(
+          suggestion(await restorePrefix(directory, Date.now()).then(JSON.stringify, messageOf)),
+        ).toEqual(intact);
+        expect(await restore(directory, intact)).toEqual(await restore(archive.folder, { at: intact.at }));
+        if (kind.endsWith('mark'))
+          await expect(historyOf(directory)).rejects.toMatchObject({ name: 'CorruptBackupError' });
+        else
+          expect([history, 'CorruptBackupError']).toContainEqual(
+            await historyOf(directory).catch((error: unknown) => (error as Error).name),
+          );
+      },
+    );
 
     it.each(recorded.fileKinds.filter((kind) => kind.startsWith('older')))(
-      '%s: the latest point is restored, and verify --all does not report what is lost',
+      '%s: the latest data can be restored, and verify --all reports the damage and the remaining recovery window',
       async (kind) => {
         const archive = archives[name];
         const directory = await corruptedCopy(archive, kind, damage);
@@ -151,7 +154,7 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
       },
     );
 
-    it('the latest data can still be restored when the pointer file is damaged', async () => {
+    it('the latest data can still be restored when the file that points to the latest backup is corrupt', async () => {
       const directory = await corruptedCopy(archives[name], 'pointer', damage);
       const outcome = await restore(directory).catch((error: unknown) =>
         restore(directory, suggestion(messageOf(error))),
@@ -161,8 +164,8 @@ describe.each(['plaintext', 'encrypted'] as const)('%s archive', (name) => {
   });
 });
 
-describe('selecting and verifying backups in a backup target', () => {
-  it('does not fall back to an earlier restore point if the one for the requested time is missing', async () => {
+describe('restoring from and verifying a backup target', () => {
+  it('fails instead of using an earlier restore point if the file of the requested restore point is missing', async () => {
     const { files } = archives.plaintext;
     const directory = await corruptedCopy(archives.plaintext, 'mark', corruptions.missing);
     const at = files.mark.intactMs + 1;
@@ -182,7 +185,7 @@ describe('selecting and verifying backups in a backup target', () => {
     await expect(restorePrefix(copy, null)).rejects.toThrow(new RegExp(`--backup ${backups.older}$`));
   });
 
-  it('does not report restore points written during the listing as corruption', async () => {
+  it('does not mistake restore points that are written during verification for corruption', async () => {
     const { folder, files, latestMs } = archives.plaintext;
     class GrowingTarget extends DirectoryTarget {
       override async *list(prefix: string) {
@@ -194,7 +197,7 @@ describe('selecting and verifying backups in a backup target', () => {
     expect(await catalog.selectIntact({ store: '', backup: '' })).toMatchObject({ wallMs: latestMs });
   });
 
-  it('accepts a log archive whose start was pruned by retention, and reports only the remaining range', async () => {
+  it('accepts a log archive whose oldest files were pruned, and reports only the remaining recovery window', async () => {
     const { folder, timeline, files } = archives.plaintext;
     const copy = recorded.copyOf(folder, work);
     for (const mark of recorded.filesIn(copy))
@@ -205,7 +208,7 @@ describe('selecting and verifying backups in a backup target', () => {
     expect(ranges[0]?.ranges.map(({ fromMs, toMs }) => fromMs === toMs)).toEqual([true, false]);
   });
 
-  it('reads a target from any directory level, and a backup from a renamed copy', async () => {
+  it('accepts the path of a cluster directory, a timeline directory, a single backup or a renamed copy of a backup', async () => {
     const { folder, clusterId, timeline, backups } = archives.encrypted;
     const backup = path.join(folder, timeline, 'backups', backups.newer);
     const ofBackup = await restore(folder, { backup: backups.newer });
@@ -247,7 +250,7 @@ describe('selecting and verifying backups in a backup target', () => {
       expect(await problems(options)).toEqual([expect.stringContaining('is missing')]);
   });
 
-  it('copies a recovery point with its archived log, as a test restore does for a PVC', async () => {
+  it('restores the same data from a copy of one backup and its archived log as from the original', async () => {
     const { folder, files } = archives.encrypted;
     for (const desired of [{}, { at: files.mark.intactMs }]) {
       const copy = fs.mkdtempSync(path.join(work, 'point-'));
@@ -258,7 +261,7 @@ describe('selecting and verifying backups in a backup target', () => {
   });
 });
 
-describe('a restoring worker', () => {
+describe('a worker that restores from a backup', () => {
   let now = 0;
   const restorerIn = (dataDir: string) =>
     new LocalStoreRestorer({
@@ -266,7 +269,7 @@ describe('a restoring worker', () => {
       clock: { now: () => now } as Clock,
     });
 
-  it('does not retry a corrupt backup, and accepts the recovery point that the error suggests', async () => {
+  it('fails permanently on a corrupt backup, and can then restore the recovery point that the error suggests', async () => {
     const directory = await corruptedCopy(
       archives.plaintext,
       'log segment',

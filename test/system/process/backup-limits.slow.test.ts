@@ -65,7 +65,7 @@ describeWith('bash')('a backup with non-default limits', () => {
     });
     afterAll(() => host.stopClusters(1));
 
-    it('has all data and idempotency records from the log archive', async () => {
+    it('has all the data and idempotency records of the original cluster, including oversized ones', async () => {
       await increment(cluster);
       expect(await cluster.contents()).toEqual(contents);
     });
@@ -74,21 +74,24 @@ describeWith('bash')('a backup with non-default limits', () => {
       ['large/', 'large/2', '--max-value-bytes'],
       ['largest/', 'largest/1', '--max-value-bytes'],
       ['long/', longKey, '--max-key-bytes'],
-    ])('names the setting when keys with the prefix %s are restored', async (prefix, key, setting) => {
-      await cluster.delete(key);
-      const before = await cluster.contents();
-      const restore = `restore ${prefix} --from /backups --at ${new Date().toISOString()}`;
-      const undo = `undo large/2 --archive /backups --to ${earlier.version}`;
-      const commands = [`${restore} --dry-run`, restore, ...(key === 'large/2' ? [undo] : [])];
-      for (const command of commands) {
-        const { code, output } = await host.attempt(`npx kvorum ${command} --endpoint ${cluster.url}`);
-        expect(output).toContain(setting);
-        expect(code).toBe(exitCodes.usage.code);
-      }
-      expect(await cluster.contents()).toEqual(before);
-    });
+    ])(
+      'fails to restore oversized keys with the prefix %s, and names the setting to raise',
+      async (prefix, key, setting) => {
+        await cluster.delete(key);
+        const before = await cluster.contents();
+        const restore = `restore ${prefix} --from /backups --at ${new Date().toISOString()}`;
+        const undo = `undo large/2 --archive /backups --to ${earlier.version}`;
+        const commands = [`${restore} --dry-run`, restore, ...(key === 'large/2' ? [undo] : [])];
+        for (const command of commands) {
+          const { code, output } = await host.attempt(`npx kvorum ${command} --endpoint ${cluster.url}`);
+          expect(output).toContain(setting);
+          expect(code).toBe(exitCodes.usage.code);
+        }
+        expect(await cluster.contents()).toEqual(before);
+      },
+    );
 
-    it('lists the archived versions of a key that exceeds the limit', async () => {
+    it('can list the archived versions of a key that exceeds the lower key size limit', async () => {
       const listed = await host.run(
         `npx kvorum history ${longKey} --archive /backups --endpoint ${cluster.url}`,
       );
@@ -96,21 +99,21 @@ describeWith('bash')('a backup with non-default limits', () => {
     });
   });
 
-  it('is restored with the idempotency limits that are passed to the restore', async () => {
+  it('a restore applies the --idempotency-ttl option to the restored idempotency records', async () => {
     const cluster = await restored('forgetful', `--idempotency-ttl ${shortIdempotencyMs}ms`, '');
     await increment(cluster);
     expect((await cluster.request('GET', '/v1/kv/counter')).bytes.toString()).toBe('2');
     await host.stopClusters(1);
   });
 
-  it('passes verification and a test restore', async () => {
+  it('a backup of a cluster with non-default size limits passes verification and a test restore', async () => {
     await host.run('npx kvorum backup');
     await host.run('npx kvorum verify /backups --all');
     const report: unknown = JSON.parse(await host.run('npx kvorum verify /backups --restore --output json'));
     expect(report).toMatchObject({ keys: Object.keys(contents).length });
   });
 
-  it('can be restored into the running cluster, and a change can be undone from the log archive', async () => {
+  it('a backup of a cluster with non-default size limits can be restored into that cluster and used by `kvorum undo`', async () => {
     await source.delete(...Object.keys(contents));
     await host.run(`npx kvorum restore '' --from /backups`);
     expect(await source.contents()).toEqual(contents);

@@ -81,7 +81,7 @@ it('a partial backup can be restored by name, and its missing partitions are emp
   }
 }, 240_000);
 
-it('`verify` fails for a partial backup only if that backup is selected', async () => {
+it('`kvorum verify` only warns about a partial backup, but fails if that backup is explicitly selected', async () => {
   await makePartial();
   const partial = [expect.stringContaining('is partial')];
   expect(await verify({ all: true })).toMatchObject({ problems: [], warnings: partial });
@@ -117,7 +117,7 @@ it('a manifest of another program in a directory named "backups" is skipped', as
   expect(await verify({})).toMatchObject({ problems: [], warnings });
 });
 
-it('the error for restore points that have no base backup yet explains this and suggests a point that can be restored', async () => {
+it('selecting a restore point that has no base backup fails with an error that suggests an earlier, usable one', async () => {
   const last = await readRestorePoint(target, lastRestorePoint);
   const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
   const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [

@@ -151,7 +151,7 @@ it('restoring keys from a backup recovers deleted keys without overwriting later
   });
 });
 
-it('restoring keys does not revive a key that expired after the backup of an idle partition', async () => {
+it('restoring a key from a backup does not revive it if its TTL has run out since the backup', async () => {
   const url = `${cluster.workerUrl(0)}/v1/kv/session`;
   const secondsLeft = async () => {
     const { headers } = await fetch(`${url}?includeTtl=true`, { method: 'HEAD' });

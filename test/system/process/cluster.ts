@@ -15,7 +15,7 @@ export interface WorkerStatus {
   url: string;
   storeId: string;
   bootCount: number;
-  /** Null while the controller is not connected to the worker. */
+  /** Process ID of the worker, or null if the controller is not connected to it. */
   pid: number | null;
   state: string;
   primaries: number;

@@ -109,7 +109,7 @@ async function unpack(name: string) {
 }
 
 describe.each(fixturesOf('data'))('%s', (name) => {
-  it('serves all data, deduplicates old retries and preserves queue order', async () => {
+  it('a data directory from an earlier release still serves all its keys, idempotency records and queued jobs', async () => {
     const { record, environment } = await unpack(name);
     const fill = (directory: string) => void unpackFixture(name, directory);
     await expectFullState(await start(['--workers', '3'], null, fill, environment), record);
@@ -120,7 +120,7 @@ const encryptedBackups = fixturesOf('encrypted-backup');
 const plainBackups = encryptedBackups.map((name) => name.replace('encrypted-', ''));
 
 describe.each([...plainBackups, ...encryptedBackups])('%s', (name) => {
-  it('passes verification and restores into a new cluster', async () => {
+  it('a backup from an earlier release passes verification and can be restored into a new cluster', async () => {
     const { folder, record, environment, succeed } = await unpack(name);
     await succeed('verify', folder, '--all');
     const restore = (data: string) =>
@@ -130,7 +130,7 @@ describe.each([...plainBackups, ...encryptedBackups])('%s', (name) => {
 });
 
 describe.each(encryptedBackups)('%s', (name) => {
-  it('restores into a running cluster, without expired keys and job claims', async () => {
+  it('an encrypted backup from an earlier release can be restored into a running cluster, without expired keys or job claims', async () => {
     const { folder, record, environment, succeed } = await unpack(name);
     const worker = await start(['--workers', '1', '--partitions', '2'], null, undefined, environment);
     await succeed('restore', '', '--from', folder, '--endpoint', worker);

@@ -13,7 +13,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-itWith('small disks')('starts on a full disk', async () => {
+itWith('small disks')('a cluster starts even if its disks are full', async () => {
   const disks = new SmallDisks(workers, 256 * 1024 * 1024);
   const options = ['--workers', '3', '--partitions', '8', '--restart-delay', '1s'];
   const running = await ProcessCluster.start(options, disks);

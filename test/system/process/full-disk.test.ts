@@ -84,7 +84,7 @@ async function readEverything({ recorder, urls }: PlannerFixture): Promise<void>
 }
 
 describeWith('small disks')('workers with full disks', () => {
-  it('hands over the primaries of a worker with a full disk, and keeps accepting writes', async () => {
+  it('a cluster moves the primaries off a worker with a full disk and keeps accepting writes', async () => {
     const fixture = await start();
     const { running, recorder, disks } = fixture;
     await everyPutReturns(fixture, 'every key is written', [200, 201]);
@@ -112,7 +112,7 @@ describeWith('small disks')('workers with full disks', () => {
     expect(await running.pids()).toEqual(before);
   });
 
-  it('rejects writes with 507 and serves reads while all disks are full, then recovers', async () => {
+  it('a cluster rejects writes with 507 but serves reads while all disks are full, and recovers when space is freed', async () => {
     const fixture = await start();
     const { running, recorder, disks } = fixture;
     await everyPutReturns(fixture, 'every key is written', [200, 201]);
@@ -133,7 +133,7 @@ describeWith('small disks')('workers with full disks', () => {
     expect(await running.pids()).toEqual(before);
   });
 
-  it('loses no acknowledged write and recovers automatically when all disks fill up suddenly', async () => {
+  it('a cluster loses no acknowledged write and recovers automatically when all disks fill up suddenly', async () => {
     const fixture = await start();
     const { running, disks } = fixture;
     await everyPutReturns(fixture, 'every key is written', [200, 201]);
@@ -151,7 +151,7 @@ describeWith('small disks')('workers with full disks', () => {
     expect(await running.pids()).toEqual(before);
   });
 
-  it('frees space through deletes after clients fill all disks, even while a worker is paused', async () => {
+  it('a cluster whose disks are all full accepts deletes that free space, even while one worker is paused', async () => {
     const fixture = await start();
     const { running, recorder, urls } = fixture;
     const filled = await fillByWriting(fixture);

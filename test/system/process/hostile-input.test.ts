@@ -87,12 +87,12 @@ it.each<[string, unknown]>([
   ['/v1/import?partial=true', { ...row, ttl: 500, deleted: false }],
   ['/v1/import?partial=true&onConflict=overwrite', { key: '{t}b', valueBase64: 'AA==', owner: key }],
   ['/v1/import', { end: true, rows: 0 }],
-])('POST %s with every mutation of %j', async (path, body) => {
+])('the API handles fuzzed request bodies for POST %s, based on %j', async (path, body) => {
   expect((await check('POST', path, JSON.stringify(body))).status).not.toBe(400);
   expect(await failedMutations(body, (text) => check('POST', path, text))).toEqual([]);
 });
 
-it('the controller handles every mutation of the body of POST /v1/backups', async () => {
+it('the controller handles fuzzed request bodies for POST /v1/backups without an internal error', async () => {
   const body = { folder: cluster.directory, proof: 'a'.repeat(32) };
   const post = (text: string) =>
     check('POST', '/v1/backups', text, { 'Content-Type': 'application/json' }, cluster.controller);
@@ -125,24 +125,27 @@ it.each<[string, string, Fields?]>([
   ['POST', '/v1/claim?prefix={t}q/&ttl=1'],
   ['GET', '/v1/explain?key=a'],
   ['GET', '/v1/activity?since=0'],
-])('%s %s with every value in every parameter', async (method, target, fields = {}) => {
-  expect((await check(method, target, '', fields)).status).not.toBe(400);
-  for (const [parameter, name = ''] of target.matchAll(/([?&]\w+=)[^&]*/g)) {
-    // A long poll for a valid number of seconds would only wait.
-    const values = parameterValues.filter((value) => name !== '&wait=' || !/^\d\d?$/.test(value));
-    const attempt = (value: string) =>
-      check(
-        method,
-        target.replace(parameter, () => name + value),
-        '',
-        fields,
-      );
-    expect([name, await failures(values, attempt)]).toEqual([name, []]);
-  }
-});
+])(
+  'the API handles hostile values in every query parameter of %s %s',
+  async (method, target, fields = {}) => {
+    expect((await check(method, target, '', fields)).status).not.toBe(400);
+    for (const [parameter, name = ''] of target.matchAll(/([?&]\w+=)[^&]*/g)) {
+      // A long poll for a valid number of seconds would only wait.
+      const values = parameterValues.filter((value) => name !== '&wait=' || !/^\d\d?$/.test(value));
+      const attempt = (value: string) =>
+        check(
+          method,
+          target.replace(parameter, () => name + value),
+          '',
+          fields,
+        );
+      expect([name, await failures(values, attempt)]).toEqual([name, []]);
+    }
+  },
+);
 
 it.each(['Content-Type', 'If-Match', 'If-None-Match', 'Idempotency-Key', 'traceparent', 'X-Request-Id'])(
-  'PUT with every value in %s',
+  'the API handles hostile values in the %s header of a PUT',
   async (name) => {
     const values = [
       ...parameterValues,
@@ -155,36 +158,39 @@ it.each(['Content-Type', 'If-Match', 'If-None-Match', 'Idempotency-Key', 'tracep
   },
 );
 
-it.each(['prefix=', 'key={t}a'])('a watch of %s with every field of its cursor replaced', async (watched) => {
-  const poll = (since: string) => check('GET', `/v1/watch?${watched}&wait=0&since=${since}`);
-  const { cursor } = JSON.parse((await poll('')).text) as { cursor: string };
-  // The cursor is then behind the log, so that its position is sent to the primary.
-  await check('PUT', `/v1/kv?key=${key}`, 'v');
-  const [prefix = '', encoded = ''] = cursor.split('.');
-  // The cursor is a sequence of variable-length integers, each of which ends with a byte below 0x80.
-  const fields: string[] =
-    Buffer.from(encoded, 'base64url')
-      .toString('hex')
-      .match(/(?:[89a-f].)*[0-7]./g) ?? [];
-  const integers = [
-    '',
-    '00',
-    '01',
-    '7f',
-    'ffff03',
-    'ffffffff1f',
-    'ffffffffffffff0f',
-    `${'ff'.repeat(200)}01`,
-    'ff',
-  ];
-  const cursors = fields.flatMap((_field, at) =>
-    integers.map((integer) => Buffer.from(fields.with(at, integer).join(''), 'hex').toString('base64url')),
-  );
-  expect(fields.length).toBeGreaterThan(6);
-  expect(await failures(cursors, (text) => poll(`${prefix}.${text}`))).toEqual([]);
-});
+it.each(['prefix=', 'key={t}a'])(
+  'a watch of %s handles hostile values in every field of its cursor',
+  async (watched) => {
+    const poll = (since: string) => check('GET', `/v1/watch?${watched}&wait=0&since=${since}`);
+    const { cursor } = JSON.parse((await poll('')).text) as { cursor: string };
+    // The cursor is then behind the log, so that its position is sent to the primary.
+    await check('PUT', `/v1/kv?key=${key}`, 'v');
+    const [prefix = '', encoded = ''] = cursor.split('.');
+    // The cursor is a sequence of variable-length integers, each of which ends with a byte below 0x80.
+    const fields: string[] =
+      Buffer.from(encoded, 'base64url')
+        .toString('hex')
+        .match(/(?:[89a-f].)*[0-7]./g) ?? [];
+    const integers = [
+      '',
+      '00',
+      '01',
+      '7f',
+      'ffff03',
+      'ffffffff1f',
+      'ffffffffffffff0f',
+      `${'ff'.repeat(200)}01`,
+      'ff',
+    ];
+    const cursors = fields.flatMap((_field, at) =>
+      integers.map((integer) => Buffer.from(fields.with(at, integer).join(''), 'hex').toString('base64url')),
+    );
+    expect(fields.length).toBeGreaterThan(6);
+    expect(await failures(cursors, (text) => poll(`${prefix}.${text}`))).toEqual([]);
+  },
+);
 
-it('a transaction is rejected if its enqueues and reads together exceed the row limit of a result', async () => {
+it('a transaction is rejected with 400 if it has more than 1,000 enqueue and read operations in total', async () => {
   const post = (reads: number) => {
     const body = { do: [{ op: 'enqueue', key: '{t}q/', value: 'v' }], read: Array(reads).fill('{t}none') };
     return check('POST', '/v1/txn', JSON.stringify(body));

@@ -11,7 +11,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-itWith('ipv6')('starts on an IPv6 address and serves requests on every worker', async () => {
+itWith('ipv6')('a cluster starts on an IPv6 address and serves requests on every worker', async () => {
   cluster = await ProcessCluster.start(['--host', '::1', '--workers', '3', '--partitions', '8']);
   const put = await fetch(`${cluster.workerUrl(0)}/v1/kv/a`, { method: 'PUT', body: 'hello' });
   expect(put.status).toBe(201);

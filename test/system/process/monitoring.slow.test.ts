@@ -83,7 +83,7 @@ afterAll(async () => {
 });
 
 describeWith('prometheus', 'small disks')('a healthy cluster under load', () => {
-  it('has all its Prometheus targets scraped, with well-formed metrics', async () => {
+  it('Prometheus scrapes well-formed metrics from every process of a cluster', async () => {
     await eventually('all targets are up', async () => {
       const up = await prometheus.query('up == 1');
       return up.length === workers + 1 || undefined;
@@ -95,7 +95,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     }
   });
 
-  it('returns a value for every dashboard expression', async () => {
+  it('every dashboard query returns a value for a healthy cluster under load', async () => {
     const expressions = shown.flatMap(({ uid, panels }) =>
       panels.flatMap(({ title, targets = [] }) =>
         targets.map(({ expr }) => ({ place: `${uid}: ${title}: ${expr}`, expr: inThisCluster(expr) })),
@@ -105,7 +105,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     await allHaveNumbers(expressions);
   });
 
-  it('has every series that the alerts use', async () => {
+  it('a healthy cluster exports every series that the alerting rules use', async () => {
     const series = new Set(
       alertGroups
         .flatMap(({ alerts }) => alerts)
@@ -115,7 +115,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     await allHaveNumbers([...series].map((expr) => ({ place: expr, expr })));
   });
 
-  it('lets Prometheus evaluate every alerting rule and annotation', async () => {
+  it('Prometheus evaluates every alerting rule and dashboard annotation without errors', async () => {
     for (const { annotations } of shown) {
       for (const { expr } of annotations.list)
         expect(await prometheus.query(inThisCluster(expr))).toEqual([]);
@@ -125,7 +125,7 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
     );
   });
 
-  it('fires no alert', async () => {
+  it('no alert fires for a healthy cluster under load', async () => {
     let firing: string[] = [];
     await eventually(
       () => `no alert fires, but ${firing.join(', ')}`,
@@ -162,7 +162,7 @@ async function allHaveNumbers(expressions: { place: string; expr: string }[]): P
 }
 
 describeWith('prometheus', 'small disks')('a cluster with faults', () => {
-  it('fires and clears the alerts for a worker outage, under-replication and quorum loss', async () => {
+  it('the alerts for a worker outage, under-replication and quorum loss fire when workers stop, and clear when they resume', async () => {
     const [first, second] = [await cluster.pidOf('worker-2'), await cluster.pidOf('worker-3')];
     try {
       signal([first], 'SIGSTOP');
@@ -186,7 +186,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     );
   });
 
-  it('fires and clears the alert for a controller outage', async () => {
+  it('the KvorumControllerDown alert fires during a controller outage and clears afterwards', async () => {
     const controller = await cluster.controllerPid();
     try {
       signal([controller], 'SIGSTOP');
@@ -197,7 +197,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     await prometheus.clears('KvorumControllerDown');
   });
 
-  it('fires and clears the alert for high write latency', async () => {
+  it('the KvorumHighWriteLatency alert fires while followers are slow and clears afterwards', async () => {
     await cluster.fullyReplicated();
     await prometheus.clears('KvorumHighWriteLatency');
     const backups = await Promise.all(['worker-2', 'worker-3', 'worker-4'].map((id) => cluster.pidOf(id)));
@@ -218,7 +218,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
     await prometheus.clears('KvorumHighWriteLatency');
   });
 
-  it('fires and clears the alert for a nearly full disk', async () => {
+  it('the KvorumDiskNearlyFull alert fires when a disk is nearly full and clears when space is freed', async () => {
     disks.fill('worker-1', diskBytes * 0.1);
     const full = await prometheus.fires('KvorumDiskNearlyFull');
     expect(full.labels).toMatchObject({ instance: 'worker-1', component: 'worker' });

@@ -47,7 +47,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it('supports a conditional write from a same-origin page', async () => {
+  it('the documented nginx configuration supports a conditional write from a same-origin web page', async () => {
     const url = `${origin}/v1/kv/a`;
     await fetch(url, { method: 'PUT', body: 'x'.repeat(10_000) });
     const read = await fetch(url, { headers: { 'Accept-Encoding': 'gzip' } });
@@ -55,7 +55,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     expect((await fetch(url, { method: 'PUT', body: 'y', headers })).status).toBe(200);
   });
 
-  it('passes a full batch, and an import that exceeds the limit for other requests', async () => {
+  it('the documented nginx configuration allows a maximum-size batch and an even larger import', async () => {
     const row = { key: 'large', value: 'x'.repeat(1_000_000) };
     const operations = JSON.stringify(Array.from({ length: 8 }, () => ({ op: 'put', ...row })));
     expect((await fetch(`${origin}/v1/batch`, { method: 'POST', body: operations })).status).toBe(200);
@@ -64,7 +64,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     expect(await imported.json()).toEqual({ rows: 18 });
   });
 
-  it('delivers watch events without buffering', async () => {
+  it('the documented nginx configuration delivers watch events without buffering', async () => {
     const response = fetch(`${origin}/v1/watch?prefix=`);
     const { sink } = await eventually('the watch has started', () => Promise.resolve(api.store.watches[0]));
     sink.live();
@@ -76,7 +76,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     expect(text).toContain('event: synced');
   });
 
-  it('reports an export that is interrupted as a transfer error', async () => {
+  it('the documented nginx configuration passes an interrupted export on to the client as a transfer error', async () => {
     const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.from('x') };
     for (let number = 0; number < 5_000; number += 1) api.store.rows.set(`k${number}`, row);
     const response = await fetch(`${origin}/v1/export?prefix=k`);

@@ -26,7 +26,7 @@ async function written(running: ProcessCluster, key: string): Promise<void> {
 }
 
 itWith('small disks')(
-  'deletes a quarantined local store to free space for the rebuild, but only when that is safe',
+  'a worker deletes a quarantined local store to free space for its rebuild, but only when that is safe',
   async () => {
     const disks = new SmallDisks(workers, diskBytes);
     const running = await ProcessCluster.start(['--workers', '3', '--partitions', '16'], disks);

@@ -82,7 +82,7 @@ async function put(url: string, key: string, value: string, headers = {}): Promi
 }
 
 describe('restore after total cluster loss', () => {
-  it('restores a consistent point in time, with new versions', async () => {
+  it('recovers the data as of one consistent point in time, and gives the keys new versions', async () => {
     const lost = await start();
     const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
     const [url = ''] = urls;

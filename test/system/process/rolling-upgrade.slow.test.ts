@@ -84,7 +84,7 @@ describeWith('baseline release')('a cluster of release 0.2.0', () => {
   });
   afterAll(() => cluster.stop());
 
-  it('keeps its data and idempotency records through a rolling upgrade and a rollback', async () => {
+  it('a cluster of release 0.2.0 keeps its data and idempotency records through a rolling upgrade and a rollback', async () => {
     // A local store that 0.2.0 rebuilds from a snapshot holds its idempotency records as rows.
     await restartWorker(1, { isWiped: true });
 

@@ -31,7 +31,7 @@ async function fill(running: ManualCluster, value: string): Promise<void> {
 }
 
 it.each(['gone too', 'still there'])(
-  'recovers after the data loss is confirmed, when the persisted ring is %s',
+  'a cluster recovers once the data loss is confirmed, when the persisted ring configuration is %s',
   async (document) => {
     const running = await ManualCluster.create(workers.length);
     cluster = running;

@@ -100,7 +100,7 @@ describe('the audit log', () => {
     expect(gate.permissiveDenials).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
   });
 
-  it('drops and counts records of rejected requests under a backlog, but not records of writes', () => {
+  it('drops and counts records of denied requests when its output is backed up, but keeps records of allowed writes', () => {
     const { request, read, output } = audited('writes');
     output.backlogBytes = 2 * 1024 * 1024;
     request({ type: 'deleteRange', range });

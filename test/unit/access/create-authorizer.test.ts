@@ -33,7 +33,7 @@ it('a worker without a stored access policy allows all clients, unless it is con
 });
 
 it.each(['', '{"version":3', '{"version":3,"hash":"00","body":"{}"}'])(
-  'rejects all clients when the stored policy is corrupt: %j',
+  'a worker rejects all clients when its stored access policy is corrupt: %j',
   (contents) => {
     writeFileSync(path.join(directory, 'access.json'), contents);
     expect(started(false).isPolicyMissing).toBe(true);
@@ -44,15 +44,22 @@ it.each([
   ['is not JSON', 'x', 'not valid JSON'],
   ['has an invalid grant', '{"grants":[{"name":"carts","spec":{}}]}', 'carts: spec.subjects'],
   ['names a rejected resource', '{"rejected":"KvorumAccess carts"}', 'KvorumAccess carts'],
-])('reports a distributed policy that %s until a valid one arrives', async (_title, text, reason) => {
-  const [kept, rejected] = [new PolicyFile(directory, logger), new RejectedConfiguration()];
-  started(true, kept, rejected);
-  const deliver = async (version: number, body: string) => {
-    const copy = { version, hash: createHash('sha256').update(body).digest('hex'), body: Buffer.from(body) };
-    if (await new Promise<boolean>((resolve) => kept.save(copy, resolve))) kept.adopt(copy);
-  };
-  await deliver(1, text);
-  expect(rejected.current()).toEqual([{ kind: 'access_policy', reason: expect.stringContaining(reason) }]);
-  await deliver(2, '{}');
-  expect(rejected.current()).toEqual([]);
-});
+])(
+  'a worker reports a received access policy that %s, until a valid one arrives',
+  async (_title, text, reason) => {
+    const [kept, rejected] = [new PolicyFile(directory, logger), new RejectedConfiguration()];
+    started(true, kept, rejected);
+    const deliver = async (version: number, body: string) => {
+      const copy = {
+        version,
+        hash: createHash('sha256').update(body).digest('hex'),
+        body: Buffer.from(body),
+      };
+      if (await new Promise<boolean>((resolve) => kept.save(copy, resolve))) kept.adopt(copy);
+    };
+    await deliver(1, text);
+    expect(rejected.current()).toEqual([{ kind: 'access_policy', reason: expect.stringContaining(reason) }]);
+    await deliver(2, '{}');
+    expect(rejected.current()).toEqual([]);
+  },
+);

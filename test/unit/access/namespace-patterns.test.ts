@@ -12,7 +12,7 @@ function overlap(one: string, other: string): boolean {
   return one === other || covers(one, other) || covers(other, one);
 }
 
-it('no accepted key pattern, nor a pair with the same prefix, gives two namespaces access to the same key', () => {
+it('valid key patterns with a {namespace} placeholder never give two Kubernetes namespaces access to the same key', () => {
   const suffixes = pieces.flatMap((a) => pieces.flatMap((b) => [a + b, `${a}${b}*`]));
   const accepted = suffixes
     .map((suffix) => namespacePlaceholder + suffix)
@@ -44,9 +44,11 @@ it.each([
   '{namespace}2/*',
   '{namespace}{namespace}/*',
   '{namespace}/{namespace}-*',
-])('rejects a KvorumAccess with %s', (pattern) => expect(isRejected(pattern)).toBe(true));
+])('validation rejects a KvorumAccess with the key pattern %s', (pattern) =>
+  expect(isRejected(pattern)).toBe(true),
+);
 
 it.each(['{namespace}', '{namespace}/*', '{namespace}:*', 'team-{namespace}/*', '{{namespace}}*'])(
-  'accepts a KvorumAccess with %s',
+  'validation accepts a KvorumAccess with the key pattern %s',
   (pattern) => expect(isRejected(pattern)).toBe(false),
 );

@@ -59,12 +59,15 @@ describe('permissions', () => {
 });
 
 it.each(['', 'a*b', '**', '\0', '{namespace}*', '\ud800', 'k'.repeat(1_025)])(
-  'rejects the key pattern %j',
+  'validation rejects the key pattern %j',
   (pattern) => {
     expect(validateKeyPattern(pattern)).not.toBe('');
   },
 );
 
-it.each(['*', 'a', 'a/*', '{order-7}*', '%2e%2e', '..'])('accepts the key pattern %j', (pattern) => {
-  expect(validateKeyPattern(pattern)).toBe('');
-});
+it.each(['*', 'a', 'a/*', '{order-7}*', '%2e%2e', '..'])(
+  'validation accepts the key pattern %j',
+  (pattern) => {
+    expect(validateKeyPattern(pattern)).toBe('');
+  },
+);

@@ -50,7 +50,7 @@ it.each([
   ['an empty list of rules', { rules: ' []' }],
   ['an empty list of keys', { rules: ' [{keys: [], verbs: [read]}]' }],
   ['an empty list of verbs', { rules: ' [{keys: [a], verbs: []}]' }],
-])('%s revokes the document without a problem', async (_title, change) => {
+])('in the access policy file, %s revokes the grant without reporting an error', async (_title, change) => {
   expect(await after(admin + document('app', change))).toEqual([['admin'], '']);
 });
 

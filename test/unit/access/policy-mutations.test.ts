@@ -64,8 +64,8 @@ function compiled(spec: unknown, issuers: readonly TokenIssuer[]): string {
   return compileAccessPolicy(entry, parseAccessObjects([object]), issuers);
 }
 
-describe('a randomly mutated access policy is either accepted or rejected with a validation error', () => {
-  it('when it is read from a file', async () => {
+describe('fuzzing the access policy parser', () => {
+  it('with policy files causes no errors other than validation errors', async () => {
     const spec = { cluster: 'kv', subjects: [tokenSubject], rules, limits };
     const document = {
       apiVersion: 'kvorum.dev/v1alpha1',
@@ -80,7 +80,7 @@ describe('a randomly mutated access policy is either accepted or rejected with a
     expect(parseDocuments(`${'['.repeat(10_000)}${']'.repeat(10_000)}`).rejected).toHaveLength(1);
   });
 
-  it('when it is a KvorumAccess object, and workers can parse whatever the operator accepts', async () => {
+  it('with KvorumAccess objects shows that workers can parse every object that the operator accepts', async () => {
     const spec = { cluster: 'kv', subjects, rules, limits };
     const check = (text: string) => {
       const { rules: policy, skipped: leftOut } = parsePolicy(
@@ -93,7 +93,7 @@ describe('a randomly mutated access policy is either accepted or rejected with a
     expect(await failedMutations(spec, check)).toEqual([]);
   });
 
-  it('when it is in its compiled form', async () => {
+  it('with compiled policies causes no errors other than validation errors', async () => {
     const policy = JSON.parse(compiled({ subjects, rules, limits }, [tokenIssuer.known])) as object;
     const document = { ...policy, audit: 'all', rejected: 'x' };
     const check = async (text: string) => {
@@ -110,7 +110,7 @@ describe('a randomly mutated access policy is either accepted or rejected with a
   });
 });
 
-describe('the discovery and key set documents of a token issuer', () => {
+describe('fetching the OIDC discovery document and key set (JWKS) of a token issuer', () => {
   const discovery = { issuer, jwks_uri: `${issuer}/keys` };
   const validationErrors =
     /not the OpenID configuration|not a JSON Web Key Set|no public keys|not JSON|not valid JSON|not a string/;
@@ -139,14 +139,14 @@ describe('the discovery and key set documents of a token issuer', () => {
     return authenticated(parsePolicy(compiled({ subjects, rules }, issuers)).rules);
   }
 
-  it('are either accepted or rejected with a validation error, however they are mutated', async () => {
+  it('causes no errors other than validation errors when the documents are fuzzed', async () => {
     const keySet = { keys: [tokenIssuer.publicKey] };
     expect(await check(discovery, keySet)).toBe(2);
     expect(await failedMutations(discovery, (text) => check(JSON.parse(text), keySet))).toEqual([]);
     expect(await failedMutations(keySet, (text) => check(discovery, JSON.parse(text)))).toEqual([]);
   });
 
-  it('revoke the previous keys with an empty key set, but not with a malformed one', async () => {
+  it('revokes the previous signing keys if the key set is empty, but keeps them if it is malformed', async () => {
     const keysAfter = async (keySet: unknown) =>
       (await fetched(discovery, keySet, [tokenIssuer.known])).issuers[0]?.keys;
     expect(await keysAfter({ keys: [] })).toEqual([]);

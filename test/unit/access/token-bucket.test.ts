@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { ClientRateLimiter } from '../../../node/rest/auth/token-bucket.js';
 
-it('the rate limiter gives each worker its share of the limit, and blocks until excess usage is paid back', () => {
+it('the rate limiter divides the limit among the workers, and blocks a client that exceeds it until its tokens refill', () => {
   let now = 0;
   const allowance = new ClientRateLimiter(
     { requestsPerSecond: 8, bytesPerSecond: 4_000 },

@@ -46,7 +46,7 @@ describe('HTTP preconditions', () => {
     expect(versions?.map(formatVersion) ?? null).toEqual(expectedTexts);
   });
 
-  it('compare strongly for If-Match and weakly for If-None-Match', () => {
+  it('use strong ETag comparison for If-Match and weak comparison for If-None-Match', () => {
     expect(parseEntityTagCondition('If-Match', 'W/"1-2"').versions).toEqual([]);
     expect(parseEntityTagCondition('If-None-Match', 'W/"1-2"').versions).toEqual([{ epoch: 1, seq: 2 }]);
   });
@@ -85,7 +85,7 @@ describe('HTTP preconditions', () => {
     expect(matchesVersionList({ versions: [] }, current)).toBe(false);
   });
 
-  it('of a write allow at most one of If-Match and If-None-Match', () => {
+  it('cannot combine If-Match and If-None-Match in one write', () => {
     expect(parseWritePrecondition(null, null)).toEqual({ type: 'none', versions: null });
     expect(parseWritePrecondition('*', null)).toEqual({ type: 'ifMatch', versions: null });
     expect(parseWritePrecondition(null, '"1-2"')).toEqual({

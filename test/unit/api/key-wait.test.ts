@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { KeyChangeWaiter } from '../../../node/service/key-change-waiter.js';
 
-it('a blocking read does not start to wait if its permission is revoked during its first read', () => {
+it('a blocking read returns immediately instead of waiting if the client’s permission is revoked while the key is being read', () => {
   const reads: ((result: { type: string }) => void)[] = [];
   const listeners: (() => void)[] = [];
   const results: string[] = [];

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { StatusThrottle } from '../../../node/rest/routes/status-routes.js';
 
-it('the status throttle runs each request once, and then pauses for as long as the request took', async () => {
+it('the throttle for status requests runs them one at a time, and pauses after each for as long as it took', async () => {
   let now = 0;
   const turns = new StatusThrottle(() => now);
   const ran: number[] = [];

@@ -42,10 +42,10 @@ it.each<[string, (feed: CommittedFeed) => void]>([
   ['stops following the partition', (feed) => void feed.unfollow(0)],
   ['stops', (feed) => feed.unfollowAll()],
   ['continues from a later position', (feed) => feed.follow(0, lastSeq)],
-])('releases the entries when the reader %s', (_name, release) => {
+])('log compaction removes the retained entries when the archiver %s', (_name, release) => {
   expect(compactedSeq((follow) => release(follow(4)))).toBe(lastSeq);
 });
 
-it('log compaction ignores a stalled archiver once the logs exceed the retention limit', () => {
+it('log compaction stops retaining entries for a stalled archiver once the logs exceed the size limit', () => {
   expect(compactedSeq((follow) => void follow(4), archiveRetentionBytesMax + 1)).toBe(lastSeq);
 });

@@ -63,7 +63,7 @@ it('the backup health status reports the existing backups and the recovery windo
   });
 });
 
-it('the backup health status reflects the latest listing of the backup target, unless the listing predates the last backup', () => {
+it('the backup health status becomes "failed" if the last backup is missing from a later listing of the backup target', () => {
   const backups = new BackupStats();
   backups.hasTarget = true;
   const health = () => backupHealth({ backups, log: noLog }, startMs);

@@ -137,7 +137,7 @@ describe('backup source selection', () => {
 });
 
 describe('a backup', () => {
-  it('succeeds when every partition is stored up to the consistent cut', () => {
+  it('succeeds once every partition is stored up to the same consistent point in time', () => {
     const scenario = new Scenario();
     expect(scenario.toItsEnd()).toBe('Completed');
     expect(scenario.target.fault(partitionCount)).toBe('');
@@ -175,7 +175,7 @@ describe('a backup', () => {
     expect(scenario.target.fault(partitionCount)).not.toBe('');
   });
 
-  it('is partial if no consistent cut can be taken', () => {
+  it('is marked as partial if a partition has no primary, so that no consistent point in time can be established', () => {
     const scenario = new Scenario();
     scenario.rejectsRestorePoint = 'partition 3 has no primary';
     expect(scenario.toItsEnd()).toBe('Partial');

@@ -56,44 +56,50 @@ it.each([
   ['the last scheduled backup was missed', [madeAt(startMs - 2 * 86_400_000)], 1],
   ['there is no backup yet', [], 1],
   ['the latest backup is up to date', [madeAt(startMs - 3_600_000)], 0],
-])('starts a catch-up backup at startup only if needed: %s', (_title, backups, expected) => {
-  const timers = new ManualTimers(startMs);
-  let started = 0;
-  const created = {
-    isIdle: true,
-    start: () => ({ id: String((started += 1)) }),
-    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    list: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
-      done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
-  };
-  const schedule = { target: { folder: '/x' }, cron: '0 2 * * *', keep: parseRetentionCounts('last=2') };
-  new BackupScheduler(schedule, created, timers, new BackupStats()).start();
-  timers.advance(10 * minuteMs);
-  expect(started).toBe(expected);
-});
+])(
+  'the backup scheduler starts a catch-up backup at startup only if needed: %s',
+  (_title, backups, expected) => {
+    const timers = new ManualTimers(startMs);
+    let started = 0;
+    const created = {
+      isIdle: true,
+      start: () => ({ id: String((started += 1)) }),
+      progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
+      list: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
+        done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
+    };
+    const schedule = { target: { folder: '/x' }, cron: '0 2 * * *', keep: parseRetentionCounts('last=2') };
+    new BackupScheduler(schedule, created, timers, new BackupStats()).start();
+    timers.advance(10 * minuteMs);
+    expect(started).toBe(expected);
+  },
+);
 
 it.each([
   ['a listing is still in progress when the backup completes', [20 * minuteMs, 0], ['', ''], 1],
   ['the first attempt fails', [0, 0, 0], ['', 'AccessDenied', ''], 2],
-])('applies retention after a successful backup when %s', (_title, delaysMs, failures, attempts) => {
-  const timers = new ManualTimers(startMs);
-  const surveys: (RetentionCounts | null)[] = [];
-  const backups = {
-    isIdle: true,
-    start: () => ({ id: '1' }),
-    progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-    list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
-      const index = surveys.push(keep) - 1;
-      const survey = {
-        reason: failures[index] ?? '',
-        backups: [madeAt(timers.wall() + (delaysMs[index] ?? 0))],
-      };
-      timers.after(delaysMs[index] ?? 0, () => done(survey as never));
-    },
-  };
-  const keep = parseRetentionCounts('last=2');
-  const schedule = { target: { folder: '/x' }, cron: '17 * * * *', keep };
-  new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
-  timers.advance(30 * minuteMs);
-  expect(surveys).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);
-});
+])(
+  'the backup scheduler applies retention after a successful backup when %s',
+  (_title, delaysMs, failures, attempts) => {
+    const timers = new ManualTimers(startMs);
+    const surveys: (RetentionCounts | null)[] = [];
+    const backups = {
+      isIdle: true,
+      start: () => ({ id: '1' }),
+      progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
+      list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
+        const index = surveys.push(keep) - 1;
+        const survey = {
+          reason: failures[index] ?? '',
+          backups: [madeAt(timers.wall() + (delaysMs[index] ?? 0))],
+        };
+        timers.after(delaysMs[index] ?? 0, () => done(survey as never));
+      },
+    };
+    const keep = parseRetentionCounts('last=2');
+    const schedule = { target: { folder: '/x' }, cron: '17 * * * *', keep };
+    new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
+    timers.advance(30 * minuteMs);
+    expect(surveys).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);
+  },
+);

@@ -36,7 +36,7 @@ describe('base backups for the log archive', () => {
     expect(withoutBase()(0, 6_000)).toEqual([0, 30, 90, 210, 450, 930, 1_890, 3_690, 5_490]);
   });
 
-  it('start again with the shortest delay after a quiet period', () => {
+  it('are retried with the shortest delay again after a long period without attempts', () => {
     const run = withoutBase();
     run(0, 6_000);
     expect(run(20_000, 20_100)).toEqual([20_000, 20_030, 20_090]);

@@ -139,16 +139,16 @@ describe('selecting a backup when several clusters share a backup target', () =>
     expect(chosen(target, desired)).toContain(expected);
   });
 
-  it('still considers a cluster whose manifests are all unreadable', () => {
+  it('reports an ambiguous choice even if all manifests of one of the clusters are unreadable', () => {
     expect(chosen({ 'shop/a': { backups: [10] }, 'bank/b': { unreadable: [5] } })).toContain('2 clusters');
   });
 
-  it('ignores the default cluster until it has a backup', () => {
+  it('selects the only cluster that has backups if the default cluster has none yet', () => {
     expect(chosen({ 'shop/a': { backups: [10] } }, { defaultStore: 'new' })).toBe('shop/a/backups/10 at 10s');
   });
 });
 
-describe('selecting a backup among several timelines', () => {
+describe('selecting the latest backup when restores have created several timelines', () => {
   const production = { backups: [10], marks: [9, 15, 25, 40] };
 
   it.each([
@@ -170,7 +170,7 @@ describe('selecting a backup among several timelines', () => {
     expect(chosen(target, { at: 15 })).toBe('shop/production/backups/10 at 15s');
   });
 
-  it('follows the timeline of a restored cluster, even after an earlier fork', () => {
+  it('uses the timeline of the most recently restored cluster, not that of an earlier clone', () => {
     const target = {
       'shop/a': production,
       'shop/clone': { backups: [20] },
@@ -179,14 +179,14 @@ describe('selecting a backup among several timelines', () => {
     expect(chosen(target)).toBe('shop/b/backups/50 at 60s');
   });
 
-  it('does not fall back to the previous timeline if the newest has no usable backup', () => {
+  it('fails instead of using an older timeline if the newest has no usable backup', () => {
     expect(chosen({ 'shop/a': production, 'shop/b': { marks: [50] } })).toContain('has no base backup');
     expect(chosen({ 'shop/a': production, 'shop/b': { unreadable: [50] } })).toBe('50 is corrupt');
   });
 });
 
 describe('a serialized restore request', () => {
-  it('round-trips through ASCII', () => {
+  it('contains only ASCII and round-trips a non-ASCII directory name', () => {
     const desired = { target: { folder: '/Sicherung \u00fcber Nacht' }, store: 'shop', backup: '' };
     const text = formatRestoreSpec(desired);
     expect(text).toMatch(/^[ -~]+$/);

@@ -54,7 +54,7 @@ function fed(logs: BusyLogs, afterSeq: number) {
   return { feed, sent, bytes };
 }
 
-it('CommittedFeed sends one message per event loop iteration, and does not read again before the next', () => {
+it('the feed of committed entries for backups sends the entries of all partitions in one message per poll', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent, bytes } = fed(logs, 10);
@@ -73,7 +73,7 @@ it('CommittedFeed sends one message per event loop iteration, and does not read 
   expect(logs.reads).toBe(4);
 });
 
-it('CommittedFeed drops the pending entries of a partition that was restarted from a new log position', () => {
+it('the feed of committed entries for backups drops unsent entries of a partition that is restarted at a new log position', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent } = fed(logs, 10);
@@ -85,7 +85,7 @@ it('CommittedFeed drops the pending entries of a partition that was restarted fr
   expect(sent).toEqual([[{ partition: 1, seqs: [11] }]]);
 });
 
-it('CommittedFeed continues immediately while the backlog exceeds one message, without gaps', () => {
+it('the feed of committed entries for backups sends a large backlog in consecutive messages without gaps', () => {
   const logs = new BusyLogs();
   const { feed, sent, bytes } = fed(logs, 0);
   feed.poll();

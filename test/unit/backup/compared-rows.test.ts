@@ -37,7 +37,7 @@ async function restored(onConflict: 'skip' | 'overwrite') {
   return { value: Buffer.from(store.rows.get('a')?.value ?? []).toString(), counts: rows.counts };
 }
 
-it('a key restore keeps a key that a client wrote after it was compared with the backup, unless told to overwrite existing keys', async () => {
+it('restoring a key does not overwrite a concurrent client write, unless onConflict is "overwrite"', async () => {
   expect(await restored('skip')).toMatchObject({ value: 'new', counts: { created: 0, skipped: 1 } });
   expect(await restored('overwrite')).toMatchObject({ value: 'old', counts: { replaced: 1 } });
 });

@@ -50,8 +50,8 @@ class PlannerFixture {
 const ofA = [{ partition: 0, epoch: 3, seq: 7 }];
 const ofB = [{ partition: 1, epoch: 3, seq: 5 }];
 
-describe('a consistent cut', () => {
-  it('resumes writes once all primaries have paused, and completes once all have confirmed', () => {
+describe('taking a consistent cut (one log position per partition, recorded while writes are briefly paused)', () => {
+  it('resumes writes once all primaries have paused, and completes once all have confirmed their positions', () => {
     const fixture = new PlannerFixture();
     expect(fixture.steps()).toEqual(['a hold', 'b hold']);
     fixture.restorePoints.setWallClock(2_000);
@@ -66,7 +66,7 @@ describe('a consistent cut', () => {
     expect(fixture.restorePoints.tick(4)).toEqual({ wallMs: 2_000, positions: [...ofA, ...ofB] });
   });
 
-  it('is retried with a new request ID if a primary does not confirm', () => {
+  it('is retried with a new request ID if a primary does not confirm its position', () => {
     const fixture = new PlannerFixture();
     fixture.answer('a', 'held', ofA);
     fixture.answer('b', 'held', ofB);
@@ -77,7 +77,7 @@ describe('a consistent cut', () => {
     expect(fixture.sent.slice(before)).toMatchObject([{ requestId: 2, step: 'hold' }, { requestId: 2 }]);
   });
 
-  it('is invalid if a primary responds to a duplicated request with a different log position', () => {
+  it('does not complete if a primary confirms a different log position than it first reported', () => {
     const fixture = new PlannerFixture();
     fixture.answer('a', 'held', ofA);
     fixture.answer('b', 'held', ofB);
@@ -136,18 +136,18 @@ function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') 
   return { outcome: coordinator.tick(now), limits: [...pauses.values()].map(({ limitMs }) => limitMs) };
 }
 
-describe('the write pause for a consistent cut', () => {
+describe('the time limit for pausing writes while a backup takes a consistent cut', () => {
   it.each([60, 300, 1_500])('grows to fit a round trip of %i ms', (roundTripMs) => {
     const { outcome, limits } = takeOverSlowLinks(roundTripMs);
     expect(outcome).toMatchObject({ positions: [...ofA, ...ofB] });
     expect(limits).toHaveLength(2);
   });
 
-  it('stays short while a worker does not respond', () => {
+  it('is not extended while a worker is unresponsive', () => {
     expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([writePauseMs]));
   });
 
-  it('stays short for workers of a release that does not support longer pauses', () => {
+  it('is not extended for workers of an older release that does not support longer pauses', () => {
     expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([writePauseMs]));
   });
 });

@@ -43,7 +43,7 @@ function returned(partition: Partition, prefix: string, elapsedMs = 0) {
   return { rows: [...toImportRows(partition, desired)], ended };
 }
 
-describe('restored keys', () => {
+describe('keys restored from a backup into a running cluster', () => {
   it('are filtered by prefix, and keep their content types and binary values', () => {
     const partition = new Partition()
       .put(bytes('users/é'), bytes('Eve'), 'text/plain')
@@ -56,7 +56,7 @@ describe('restored keys', () => {
     expect(returned(partition, '').rows).toHaveLength(3);
   });
 
-  it('keep the remaining delivery delay of a job, but not a consumer’s claim on it', () => {
+  it('keep the remaining delay of a delayed job, while a claimed job becomes unclaimed', () => {
     const partition = new Partition();
     const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
     for (const [key, owner] of [
@@ -82,13 +82,13 @@ describe('restored keys', () => {
     });
   });
 
-  it('are restored without a TTL after expiring when expired-keys-not-restored is disabled', () => {
+  it('wrongly include expired keys when the safety rule expired-keys-not-restored is disabled', () => {
     disableRule('expired-keys-not-restored');
     const partition = new Partition().ending('lock', { at: logTime + 5_000 });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'lock', value: 'x' }]);
   });
 
-  it('have no TTL if the expiry record belongs to an earlier version', () => {
+  it('get no TTL if the stored TTL belongs to an earlier version of the key', () => {
     const partition = new Partition().ending('a', { version: { epoch: 7, seq: 2 } });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'a', value: 'x' }]);
   });

@@ -105,15 +105,18 @@ it.each([
     { key: 'users/'.padEnd(1_000, 'k'), value: 'v'.repeat(defaultLimits.maxValueBytes + 1) },
   ],
   ['--max-key-bytes', { key: 'users/'.padEnd(defaultLimits.maxKeyBytes + 1, 'k'), value: '1' }],
-])('fails at a row that exceeds %s, and names the setting and the key', async (setting, row) => {
-  const { over } = start([
-    { rows: [{ key: 'a', value: '1' }], completedPartitions: 4, expired: 0 },
-    { rows: [row], completedPartitions: 8, expired: 0 },
-  ]);
-  host.handleCommand('c', order);
-  const { state, counts, reason } = await over;
-  expect([state, counts.created]).toEqual(['failed', 1]);
-  expect(reason).toContain(setting);
-  expect(reason).toContain('users/kkk');
-  expect(reason).not.toContain('Nothing was applied');
-});
+])(
+  'a key restore fails at a row that exceeds %s, and names the setting and the key',
+  async (setting, row) => {
+    const { over } = start([
+      { rows: [{ key: 'a', value: '1' }], completedPartitions: 4, expired: 0 },
+      { rows: [row], completedPartitions: 8, expired: 0 },
+    ]);
+    host.handleCommand('c', order);
+    const { state, counts, reason } = await over;
+    expect([state, counts.created]).toEqual(['failed', 1]);
+    expect(reason).toContain(setting);
+    expect(reason).toContain('users/kkk');
+    expect(reason).not.toContain('Nothing was applied');
+  },
+);

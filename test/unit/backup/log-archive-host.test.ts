@@ -50,7 +50,7 @@ class PlannerFixture {
   }
 }
 
-it('a worker stores its buffered log archive entries and reports them, with the existing files, to the next controller', () => {
+it('a worker continues log archiving across a controller failover, and reports its archived files to the new controller', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one');
   expect(fixture.last()).toEqual([
@@ -83,7 +83,7 @@ it('a worker discards its buffered log archive entries after a confirmed data lo
   fixture.host.handleCommand('second', { type: 'end', run: 'two' });
 });
 
-it('a worker reports that its log starts too late for archiving, so that other replicas are tried first', () => {
+it('a worker declines to archive a partition whose log no longer has the required entries, so that another replica is tried', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one', false);
   expect(fixture.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);

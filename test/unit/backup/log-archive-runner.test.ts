@@ -194,7 +194,7 @@ it('log archiving keeps the latest restore point younger than the configured int
   expect(Math.max(...ages)).toBeLessThan(spec.everyMs);
 });
 
-it('log archiving does not count restore points that have no base backup', () => {
+it('log archiving reports a missed recovery point objective as long as its restore points have no base backup', () => {
   const scenario = new Scenario();
   scenario.log.configure(spec);
   scenario.advance(300);
@@ -211,7 +211,7 @@ it('the reported recovery window is no longer than the retention period of the l
   expect(scenario.measured.fromMs).toBeGreaterThan(startMs + 2_900_000);
 });
 
-it('log archiving starts a new log range and takes a base backup when the backup target is emptied', () => {
+it('log archiving starts over with a new base backup when all files in the backup target are deleted', () => {
   const scenario = new Scenario().withBase();
   const next = scenario.logs.restorePoints.splice(0).length + 1;
   scenario.stored.length = 0;
@@ -224,23 +224,26 @@ it('log archiving starts a new log range and takes a base backup when the backup
   expect(scenario.lagMs).toBeLessThan(spec.everyMs);
 });
 
-it.each(['missing', 'recipients'] as const)('takes one new base backup for the problem "%s"', (problem) => {
-  const scenario = new Scenario().withBase();
-  scenario.advance(1_800);
-  if (problem === 'missing') scenario.stored.length = 0;
-  const report = () =>
-    scenario.log.handleReport('a', { type: 'unusableBase', run: scenario.run, id: 'first', problem });
-  report();
-  scenario.advance(1);
-  expect(scenario.started).toBe(2);
-  expect(scenario.measured.restorable === null).toBe(problem === 'missing');
-  scenario.completeBackup('second');
-  report();
-  scenario.advance(7_200);
-  expect(scenario.started).toBe(2);
-});
+it.each(['missing', 'recipients'] as const)(
+  'log archiving takes one new base backup when the current one is unusable (reason: %s)',
+  (problem) => {
+    const scenario = new Scenario().withBase();
+    scenario.advance(1_800);
+    if (problem === 'missing') scenario.stored.length = 0;
+    const report = () =>
+      scenario.log.handleReport('a', { type: 'unusableBase', run: scenario.run, id: 'first', problem });
+    report();
+    scenario.advance(1);
+    expect(scenario.started).toBe(2);
+    expect(scenario.measured.restorable === null).toBe(problem === 'missing');
+    scenario.completeBackup('second');
+    report();
+    scenario.advance(7_200);
+    expect(scenario.started).toBe(2);
+  },
+);
 
-it('log archiving takes base backups at growing intervals while a partition has no primary, and one more afterwards', () => {
+it('log archiving falls back to full backups at growing intervals while a partition has no primary', () => {
   const scenario = new Scenario().withBase();
   scenario.logs.rejectsRestorePoint = 'partition 1 has no primary';
   const { length } = scenario.logs.restorePoints;
@@ -269,16 +272,19 @@ it('log archiving switches a partition to another replica when its source replic
   expect(scenario.logs.fault()).toBe('');
 });
 
-it.each([false, true])('writes a final restore point (all workers leaving: %s)', (leaving) => {
-  const scenario = new Scenario().withBase();
-  for (const worker of scenario.input.workers.all()) worker.leaving = leaving;
-  scenario.advance(0.5);
-  scenario.logs.write(2, 5);
-  expect(scenario.log.finish()).toBe('pending');
-  scenario.advance(5);
-  expect(scenario.log.finish()).toBe('written');
-  expect(scenario.logs.restorePoints.at(-1)?.partitions[2]?.[1]).toBe(15);
-});
+it.each([false, true])(
+  'log archiving writes a final restore point on shutdown (all workers shutting down: %s)',
+  (leaving) => {
+    const scenario = new Scenario().withBase();
+    for (const worker of scenario.input.workers.all()) worker.leaving = leaving;
+    scenario.advance(0.5);
+    scenario.logs.write(2, 5);
+    expect(scenario.log.finish()).toBe('pending');
+    scenario.advance(5);
+    expect(scenario.log.finish()).toBe('written');
+    expect(scenario.logs.restorePoints.at(-1)?.partitions[2]?.[1]).toBe(15);
+  },
+);
 
 it('log archiving writes a restore point when a worker starts to shut down', () => {
   const scenario = new Scenario().withBase();

@@ -106,12 +106,12 @@ describe('the log archive', () => {
     expect(faultIn(150)).toBe('');
   });
 
-  it('has restore points with missing entries when archive-records-gaps is disabled', () => {
+  it('wrongly has restore points with missing entries when the safety rule archive-records-gaps is disabled', () => {
     disableRule('archive-records-gaps');
     expect(faultIn(150)).toContain('is missing');
   });
 
-  it('has restore points with missing entries when restore-point-after-files is disabled', () => {
+  it('wrongly has restore points with missing entries when the safety rule restore-point-after-files is disabled', () => {
     disableRule('restore-point-after-files');
     expect(faultIn(150)).toContain('is missing');
   });
@@ -133,7 +133,7 @@ describe('the log archive', () => {
     );
   });
 
-  it('starts a new log range after a confirmed data loss or a rollback of the cluster', () => {
+  it('starts a new sequence of restore points after a confirmed data loss or a rollback of the cluster', () => {
     const scenario = new Scenario();
     scenario.goOn(40);
     const { length } = scenario.logs.restorePoints;
@@ -148,7 +148,7 @@ describe('the log archive', () => {
     expect(scenario.logs.restorePoints.at(-1)).toMatchObject({ first: next + 1 });
   });
 
-  it('reports why there is no restore point, and still stores the entries', () => {
+  it('keeps storing log entries when it cannot create a restore point, and reports the reason', () => {
     const scenario = new Scenario();
     scenario.logs.rejectsRestorePoint = 'partition 3 has no primary';
     scenario.goOn(20);

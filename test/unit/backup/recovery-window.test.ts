@@ -47,8 +47,8 @@ const newestAfter = (base: StoredBackup, log: ContiguousLogRange[]) =>
 const ranges = [range(30, 35, 40, 50), range(5, 10, 15, 20)];
 const backups = [backup(45), backup(33), backup(25), backup(12)];
 
-describe('the recovery window', () => {
-  it('spans from each backup to the last restore point that the archived log reaches without a gap', () => {
+describe('the window for point-in-time recovery', () => {
+  it('extends from each backup to the last restore point before a gap in the log archive', () => {
     expect(listRecoveryWindows(backups, ranges)).toEqual([
       { fromMs: 12, toMs: 20 },
       { fromMs: 25, toMs: 25 },
@@ -56,12 +56,12 @@ describe('the recovery window', () => {
     ]);
   });
 
-  it('provides the last restorable point before a time that is not restorable', () => {
+  it('provides the closest earlier recovery point for a time outside the window', () => {
     const before = (wallMs: number) => lastRecoveryPointBefore(backups, ranges, wallMs)?.wallMs;
     expect([11, 17, 22, 30, 44, 99].map(before)).toEqual([undefined, 15, 20, 25, 40, 50]);
   });
 
-  it('resolves a time to the latest backup and the latest restore point before it', () => {
+  it('resolves a requested time to the latest backup and the latest restore point before that time', () => {
     const at = (wallMs: number) => {
       const found = recoveryPointAt(backups, ranges, wallMs);
       return found === null
@@ -76,20 +76,20 @@ describe('the recovery window', () => {
     for (const outside of [11, 22, 30, 51]) expect(at(outside)).toBeNull();
   });
 
-  it('uses the earlier of two overlapping log ranges that both continue a backup', () => {
+  it('uses the earlier range of archived log entries when two ranges overlap', () => {
     const overlapping = [range(5, 35, 40), range(5, 10, 15, 20)];
     const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 
-  it('extends from the latest backup to the end of its log range', () => {
+  it('ends at the last restore point after the latest backup, or at the backup itself if there is none', () => {
     const latest = newestAfter(backup(45), ranges);
     expect(latest).toMatchObject({ wallMs: 50, restorePoint: { wallMs: 50 } });
     expect(newestAfter(backup(25), ranges)).toMatchObject({ wallMs: 25, restorePoint: null });
     expect(newestAfter(backup(60), ranges)).toMatchObject({ wallMs: 60, restorePoint: null });
   });
 
-  it('excludes the log after a backup once retention has pruned its start', () => {
+  it('covers only the time of a backup itself once the log entries that follow that backup are pruned', () => {
     const { last, ...pruned } = range(0, 35, 40, 50);
     expect(
       listRecoveryWindows([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }]),
@@ -99,7 +99,7 @@ describe('the recovery window', () => {
     ]);
   });
 
-  it('never spans a log gap, a confirmed data loss, or two incarnations of a cluster', () => {
+  it('never extends across a gap in the log archive, a confirmed data loss or a re-creation of the cluster', () => {
     const others = [
       backup(25),
       backup(45, { highestEpoch: 7 }),
@@ -114,7 +114,7 @@ describe('the recovery window', () => {
   });
 });
 
-it('a recovery target is serialized so that all workers resolve it to the same point', () => {
+it('a recovery point, which consists of a backup and an optional restore point, round-trips through serialization', () => {
   const { directory } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const restorePoint = { name, number: 15, wallMs: 15 };

@@ -71,7 +71,7 @@ function waited(step: RestoreStep): string {
 }
 
 describe('restoring a cluster from a backup', () => {
-  it('creates the ring configuration from the restored local stores once all are complete', () => {
+  it('creates the ring configuration only after all workers have loaded their data', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer(() => ({}));
@@ -115,7 +115,7 @@ describe('restoring a cluster from a backup', () => {
     expect(beginning.commands.get('a')?.order).toEqual(before);
   });
 
-  it('restarts a restore that is days old, because the original cluster may have used its epoch in the meantime', () => {
+  it('starts over with a new epoch if an unfinished restore is days old', () => {
     const beginning = new Beginning();
     beginning.step();
     const created = {
@@ -150,14 +150,14 @@ describe('restoring a cluster from a backup', () => {
     expect(created.epoch).toBeGreaterThan(wallClockToEpoch(wall) + 1_024);
   });
 
-  it('waits for every worker to report that it is empty', () => {
+  it('starts only after every worker has reported that it has no data', () => {
     const beginning = new Beginning();
     beginning.fixture.dead('c', 1);
     expect(waited(beginning.step())).toBe('c to report their replicas');
     expect(beginning.commands.size).toBe(0);
   });
 
-  it('reports a worker that cannot read the backup, and a clock that is behind', () => {
+  it('waits and reports the reason if a worker cannot read the backup or the clock is behind', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer((id) => (id === 'b' ? { failed: 'There is no folder /backups.' } : {}));
@@ -170,7 +170,7 @@ describe('restoring a cluster from a backup', () => {
     expect(waited(beginning.step(undefined, wall - 3_600_000))).toMatch(/clock to be corrected/);
   });
 
-  it('creates a ring of empty local stores when restored-before-ring is disabled', () => {
+  it('wrongly starts the cluster empty when the safety rule restored-before-ring is disabled', () => {
     disableRule('restored-before-ring');
     const beginning = new Beginning();
     beginning.step();

@@ -133,7 +133,7 @@ describe('backup retention', () => {
     expect(checkAll).toThrow();
   });
 
-  it('keeps the archived log back to the base backup on which the recovery window depends', () => {
+  it('keeps the archived log back to the last backup before the start of the retention period', () => {
     const archive = { endMs: start + 10 * dayMs, ranges: [] };
     expect(logRetentionCutoffMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(
       start + 5 * dayMs,
@@ -142,7 +142,7 @@ describe('backup retention', () => {
     expect(logRetentionCutoffMs([], 3 * dayMs, archive)).toBe(start + 7 * dayMs);
   });
 
-  it('keeps old log segments that a retained restore point may reference', () => {
+  it('keeps old log archive files that a retained restore point may still need', () => {
     const restorePoint = (day: number) => {
       const changedAtMs = start + day * dayMs;
       return { name: restorePointFileName(day, new Date(changedAtMs).toISOString(), 'a'), changedAtMs };
@@ -168,7 +168,7 @@ describe('backup retention', () => {
     expect(planRetention(all, emptyRetentionCounts, endMs, 7 * dayMs, { endMs, ranges })).toEqual(['day-2']);
   });
 
-  it('deletes files two days after their manifest expired, or after upload if there was none', () => {
+  it('deletes the data files of a backup only two days after its manifest is gone', () => {
     const input = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
     expect(isDeletionDue(input, 100 + deletionGracePeriodMs - 1)).toBe(false);
     expect(isDeletionDue(input, 100 + deletionGracePeriodMs)).toBe(true);
@@ -179,7 +179,7 @@ describe('backup retention', () => {
   });
 });
 
-it('backup retention periods are aligned with the calendar', () => {
+it('weekly, monthly and yearly backup retention periods follow the UTC calendar', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (time) => {
       const date = new Date(time);

@@ -15,8 +15,8 @@ import {
 const key = new TextEncoder().encode('session');
 const deadline = { at: 5_000, ttlMs: 700, version: { epoch: 3, seq: 9 } };
 
-describe('restoring into a new epoch', () => {
-  it('rewrites the version in the expiry records of keys, dependent keys and job claims', () => {
+describe('rewriting versions to a new epoch during a restore', () => {
+  it('updates the versions stored in the TTL metadata of keys and job claims', () => {
     const value = rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
     expect(parseExpiryRecord(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
     const owned = { ...deadline, owner: 'user-1 x' };
@@ -37,7 +37,7 @@ describe('restoring into a new epoch', () => {
       expect(rewriteValueEpoch(other, value, 80)).toBe(value);
   });
 
-  it('rewrites the versions in stored transaction results', () => {
+  it('updates the versions in stored transaction results', () => {
     const row = { key, version: { epoch: 3, seq: 9 }, contentType: '', value: key };
     const result = { outcome: 'done' as const, numbers: [4], rows: [row, { ...row, version: null }] };
     const renewed = decodeTransactionResult(rewriteResultEpoch(encodeTransactionResult(result), 80));

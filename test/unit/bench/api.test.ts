@@ -22,7 +22,7 @@ it('the API benchmark reports a ratio above 1 when Kvorum is better, for every u
   expect(row('KB', [10], [40])).toMatchObject({ measured: { median: 4 }, result: 'met' });
 });
 
-it('the API benchmark counts its goal as missed and reports the error if a system has no result', () => {
+it('the API benchmark marks a performance goal as missed and shows the error if a system produced no result', () => {
   const failed = row('ops/s', [], [100], { system: 'Kvorum', metric: 'call', error: 'rejected' });
   expect(failed).toMatchObject({ measured: null, result: 'MISSED', errors: 'Kvorum: rejected' });
 });

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { ClosedLoop, measure } from '../../../tools/bench/harness/closed-loop.js';
 
-it('the load generator counts operations still in flight when it stops, counts failures separately, and closes its clients', async () => {
+it('the load generator waits for in-flight operations when it stops, and counts successes and failures separately', async () => {
   let [cpuMicros, closed] = [0, 0];
   const loop = await ClosedLoop.start(
     { cpuMicros: () => cpuMicros },

@@ -9,7 +9,7 @@ describe('the scattered key order of the benchmark', () => {
     expect([...order].sort((a, b) => a - b)).toEqual(Array.from({ length: keys }, (_, index) => index));
   });
 
-  it('places consecutive keys far apart', () => {
+  it('maps consecutive positions to keys that are far apart in the key space', () => {
     const keyspace = new Keyspace(1_000_000, 8);
     for (let position = 0; position < 100; position += 1) {
       expect(Math.abs(keyspace.scattered(position + 1) - keyspace.scattered(position))).toBeGreaterThan(

@@ -26,7 +26,7 @@ it.each([
   [2.1, true],
   [NaN, true],
   [null, true],
-])('with a limit of 2, treats %p as a missed target: %p', (measured, isMissed) => {
+])('a benchmark result of %p misses a goal of at most 2: %p', (measured, isMissed) => {
   expect(hasMissedTarget([{ title: '', rows: [check('metric', measured, { atMost: 2 })] }])).toBe(isMissed);
 });
 

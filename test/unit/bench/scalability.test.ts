@@ -34,7 +34,7 @@ describe('the extrapolation of benchmark results to larger sizes', () => {
     expect(text).toMatch(/\| +100000000 \| +25\.6 \| +53 \| +4600 \|/);
   });
 
-  it('does not extend a negative slope', () => {
+  it('reports "no growth measured" instead of extrapolating a downward trend', () => {
     const faster = startup.map((row) => ({ ...row, 'startup s': 9 - row.keys / 1e6 }));
     expect(formatTables(extrapolate(faster))).toMatch(/\| +39000000 \|.*\| no growth measured \| +2160 \|/);
   });

@@ -41,7 +41,7 @@ describe('throughput benchmark goals', () => {
     expect(against([250])[0]?.result).toBe('goal met');
   });
 
-  it('are evaluated separately for equivalent clients, equal server counts and optimal etcd clients', () => {
+  it('are evaluated separately for each pairing of a Kvorum configuration with an etcd configuration', () => {
     const rows = targets([
       puts('kvorum', [160]),
       puts('kvorum-3', [140]),
@@ -55,7 +55,7 @@ describe('throughput benchmark goals', () => {
     ]);
   });
 
-  it('use the worst result across client counts, and require a result for each count', () => {
+  it('use the worst result across the tested numbers of clients, and are skipped if one of those results is missing', () => {
     const gets = (endpoint: string, clients: number, rate: number) => [
       { endpoint, workload: 'GET, 256-byte values', clients, ...sample(rate) },
     ];
@@ -71,7 +71,7 @@ describe('throughput benchmark goals', () => {
     expect(results).toEqual([['MISSED'], ['met'], ['goal met'], []]);
   });
 
-  it('require only measurements that the benchmark plan contains', () => {
+  it('depend only on measurements that the benchmark actually takes', () => {
     for (const [, pairs, workload, , counts] of ratioTargets) {
       for (const endpoint of pairs.flat()) {
         const planned = planSteps(endpoint, [1, 16, 64, 256]).filter((step) => step.workload === workload);

@@ -22,19 +22,19 @@ import { countByProcess } from '../../../tools/bench/harness/fsync-count.js';
 
 const hex = (bytes: Buffer) => bytes.toString('hex');
 
-describe('etcd messages', () => {
-  it('are encoded as protoc encodes them', () => {
+describe('the benchmark’s protobuf codec for etcd', () => {
+  it('encodes messages exactly as protoc does', () => {
     expect(hex(encodePut(Buffer.from('k'), Buffer.from('value')))).toBe('0a016b120576616c7565');
     expect(hex(encodeRange(Buffer.from('key')))).toBe('0a036b6579');
   });
 
-  it('encode lengths above 127 as multi-byte varints', () => {
+  it('encodes lengths above 127 as multi-byte varints', () => {
     const message = encodePut(Buffer.from('k'), Buffer.alloc(300, 'v'));
     expect(hex(message.subarray(0, 6))).toBe('0a016b12ac02');
     expect(message.length).toBe(6 + 300);
   });
 
-  it('yield the value of a range response', () => {
+  it('decodes the value from a range response', () => {
     // RangeResponse { header = 1 {}, kvs = 2 { key = 1, mod_revision = 3, value = 5 }, count = 4 }
     const pair = Buffer.from('0a016b18ac022a0576616c7565', 'hex');
     const found = Buffer.concat([
@@ -47,13 +47,13 @@ describe('etcd messages', () => {
     expect(decodeRangeValue(Buffer.from('0a00', 'hex'))).toBeNull();
   });
 
-  it('reject a put response without a revision', () => {
+  it('rejects a put response without a revision', () => {
     expect(decodePutRevision(Buffer.from('0a0418ac0220', 'hex').subarray(0, 5))).toBe(300);
     expect(() => decodePutRevision(Buffer.from('0a00', 'hex'))).toThrow('has no revision');
     expect(() => decodePutRevision(Buffer.alloc(0))).toThrow('has no revision');
   });
 
-  it('of transactions, listings, leases and watches are encoded as protoc encodes them', () => {
+  it('encodes transaction, range, lease and watch requests exactly as protoc does', () => {
     expect(hex(encodePuts(['k'], Buffer.from('v')))).toBe('12081206' + '0a016b120176');
     expect(hex(encodeList('a', 'b', 1_000))).toBe('0a0161' + '120162' + '18e807' + '4001');
     expect(hex(encodeKeepAlive(300))).toBe('08ac02');
@@ -61,7 +61,7 @@ describe('etcd messages', () => {
     expect(hex(encodeWatch('a', 'b'))).toBe('0a06' + '0a0161' + '120162');
   });
 
-  it('are decoded from responses', () => {
+  it('decodes transaction, range, lease and watch responses', () => {
     expect(hasSucceeded(Buffer.from('0a001001', 'hex'))).toBe(true);
     expect(hasSucceeded(Buffer.from('0a00', 'hex'))).toBe(false);
     expect(countRows(Buffer.from('0a00' + '1200' + '1200' + '2002', 'hex'))).toBe(2);
@@ -74,7 +74,7 @@ describe('etcd messages', () => {
     });
   });
 
-  it('use a range end that covers all keys with the prefix', () => {
+  it('computes a range end that covers all keys with a prefix', () => {
     expect(prefixRangeEnd('page/')).toBe('page0');
   });
 });
@@ -104,8 +104,8 @@ describe('Redis protocol', () => {
   });
 });
 
-describe('chunked HTTP responses', () => {
-  it('are assembled once the last chunk has arrived, and end before the next reply', () => {
+describe('the benchmark’s parser for chunked HTTP responses', () => {
+  it('returns the body only once the last chunk has arrived, and does not consume the next response', () => {
     const text = 'head4\r\nab\r\n\r\na\r\n0123456789\r\n0\r\n\r\n';
     const found = parseChunks(Buffer.from(`${text}next`), 4);
     expect(found).toEqual({ body: Buffer.from('ab\r\n0123456789'), end: text.length });

@@ -14,17 +14,17 @@ function cut(...seqs: number[]): ConsistentCut {
   return { wallMs: 0, positions: seqs.map((seq, partition) => ({ partition, epoch: 1, seq })) };
 }
 
-describe('the consistent cut checker', () => {
-  it('accepts a cut that includes every write acknowledged before an included one', () => {
+describe('the checker that verifies that a backup’s cut across partitions is consistent', () => {
+  it('accepts a cut that, for each write it includes, also includes all writes acknowledged before that write', () => {
     expect(checkConsistentCuts(history, [cut(0, 0), cut(1, 0), cut(1, 1), cut(2, 1)])).toBeUndefined();
   });
 
-  it('finds a cut that includes a write but lacks an earlier one', () => {
+  it('rejects a cut that includes a write but lacks an earlier one', () => {
     expect(checkConsistentCuts(history, [cut(2, 0)])).toMatch(/has 1-2 of k .* lacks 1-1 of other/);
     expect(checkConsistentCuts(history, [cut(0, 1)])).toMatch(/has 1-1 of other .* lacks 1-1 of k/);
   });
 
-  it('treats a retried request as starting at its first attempt', () => {
+  it('treats a retried write as having started when it was first sent', () => {
     const extras = { idempotencyKey: 'x' };
     const lostTry = put(0, Infinity, 'a', { type: 'unknown' }, extras);
     const tries = [lostTry, put(6, 7, 'a', at(1), extras)];

@@ -88,7 +88,7 @@ describe('the acknowledged write checker', () => {
   });
 });
 
-describe('the relaxed read checker', () => {
+describe('the checker for eventually consistent and minVersion reads', () => {
   const writes = [put(0, 1, 'a', at(1)), put(2, 3, 'b', at(2)), put(4, 5, 'c', at(3))];
   const all = () => true;
 
@@ -104,14 +104,14 @@ describe('the relaxed read checker', () => {
     ).toBeUndefined();
   });
 
-  it('finds uncommitted values, also in linearizable reads', () => {
+  it('detects a read that returns an uncommitted value, even if the read is linearizable', () => {
     const seen = read(6, 7, ['c', at(3)]);
     const onlyTwo = (_partition: number, { seq }: { seq: number }) => seq <= 2;
     expect(checkRelaxedReads(history(...writes, relaxed(seen, null)), onlyTwo)).toMatch(/not committed/);
     expect(checkRelaxedReads(history(...writes, seen), onlyTwo)).toMatch(/not committed/);
   });
 
-  it('finds a result that is older than the requested version, or missing', () => {
+  it('detects a read that returns a version older than its minVersion, or no value at all', () => {
     expect(checkRelaxedReads(history(...writes, relaxed(read(6, 7, ['a', at(1)]), at(2))), all)).toMatch(
       /older than/,
     );

@@ -164,7 +164,7 @@ describe('the linearizability checkers', () => {
     expect(verdicts(calls)).toEqual([expect.any(String), expect.any(String)]);
   });
 
-  it.each(wrongInVersions)('reject by version %s', (_name, calls) => {
+  it.each(wrongInVersions)('reject, by comparing versions, %s', (_name, calls) => {
     expect(checkVersions(calls)).toEqual(expect.any(String));
   });
 
@@ -183,18 +183,18 @@ describe('the linearizability checkers', () => {
   });
 });
 
-describe('a write that was lost in a rollback and applied again by a retry', () => {
+describe('the linearizability checker, given a write that was lost in a rollback and applied again by a retry', () => {
   const lostCalls = history(put(0, 1, 'a', at(9), { created: true }));
   const retry = () => put(2, 3, 'a', at(1), { created: true });
   const ifMatchLost = (result: Parameters<typeof put>[3]) =>
     put(4, 5, 'b', result, { precondition: { type: 'ifMatch', versions: [at(9)] } });
 
-  it('allows a precondition on the lost version to fail', () => {
+  it('accepts a conditional write that fails because it expects the lost version', () => {
     const calls = history(retry(), ifMatchLost({ type: 'preconditionFailed', current: at(1) }));
     expect(checkBySearch(calls, searchStepsMax, lostCalls)).toBeUndefined();
   });
 
-  it('does not allow a precondition on the lost version to succeed', () => {
+  it('rejects a conditional write that succeeds although it expects the lost version', () => {
     const calls = history(retry(), ifMatchLost(at(2)));
     expect(checkBySearch(calls, searchStepsMax, lostCalls)).toMatch(/not linearizable/);
   });

@@ -4,7 +4,7 @@ import { at, put, read, remove } from './calls.js';
 
 const observed = [put(0, 1, 'a', at(7)), remove(2, 3, at(8))];
 
-describe('the checker of versions across a restore', () => {
+describe('the checker that verifies that no version is reused after a restore', () => {
   it('accepts new versions, and a restored version with its original value', () => {
     expect(
       checkVersionUniqueness(observed, [read(5, 6, ['a', at(7)]), put(7, 8, 'b', at(8, 2))]),

@@ -59,7 +59,7 @@ describe('the checkers of watch histories', () => {
   const writes = [put(1), put(2), put(3)];
   const all = [event(1), event(2), event(3)];
 
-  it('accept complete sessions, also one that starts from a later state', () => {
+  it('accept watches that deliver every change, including a watch that starts later', () => {
     const late = session([event(3)], { initial: new Map([['k', version(2)]]), liveAt: 2_500 });
     expect(rejectedBy({ writes, watches: [session(all), late] })).toEqual([]);
   });
@@ -81,7 +81,7 @@ describe('the checkers of watch histories', () => {
     expect(rejectedBy({ writes, watches: [session(events)] })).toContain('watch completeness');
   });
 
-  it('reject a missed change that only another watcher’s events reveal', () => {
+  it('reject a watch that misses a change that another watch delivered', () => {
     const history = {
       writes: [put(1), failed(2, 'unknown'), put(3)],
       watches: [session([event(1), event(3)])],
@@ -92,7 +92,7 @@ describe('the checkers of watch histories', () => {
     ]);
   });
 
-  it('reject a silent or slow watch, unless the cluster was unhealthy or the watch ended in time', () => {
+  it('reject a watch that delivers a change late or never, unless the cluster was unhealthy or the watch was already closed', () => {
     const silent = session([event(1), event(2)]);
     const slow = session([event(1), event(2), event(3, { at: 60_000 })]);
     expect(rejectedBy({ writes, watches: [silent] })).toEqual(['watch freshness']);
@@ -215,7 +215,7 @@ describe('the checker of mutual exclusion for locks', () => {
     expect(rejectedBy({ holds: [other, second] })).toEqual(['lock exclusion']);
   });
 
-  it('allows a paused holder to overlap the next only until it can notice that it lost the lock, and only if it reports this', () => {
+  it('tolerates two lock holders only while the first is paused and briefly after, and only if it reports losing the lock', () => {
     const check = (first: Hold, actor = 'a') =>
       rejectedBy({ holds: [first, second], pauses: [{ actor, start: 50, end: 150 }] });
     expect(check(hold('a', 1, 0, 160))).toEqual([]);
@@ -225,7 +225,7 @@ describe('the checker of mutual exclusion for locks', () => {
   });
 });
 
-describe('job checkers', () => {
+describe('the checkers of job queue histories', () => {
   const writes = [put(1, { kind: 'enqueue', key: 'q/', delayMs: 1_000 })];
   const finalState = new Map([['q/~dead/1', 'v1']]);
   const delivery = (number: number, fields: Partial<Delivery> = {}): Delivery => {
@@ -241,13 +241,13 @@ describe('job checkers', () => {
     };
   };
 
-  it('accept a job that was finished, is still stored or was never acknowledged', () => {
+  it('accept a job that was completed, is still in the queue, or whose enqueue was never acknowledged', () => {
     expect(rejectedBy({ writes, deliveries: [delivery(1), delivery(2, { finished: true })] })).toEqual([]);
     expect(rejectedBy({ writes, deliveries: [delivery(2), delivery(1)], finalState })).toEqual([]);
     expect(rejectedBy({ writes: [failed(1, 'unknown', { kind: 'enqueue' })] })).toEqual([]);
   });
 
-  it('reject a job that disappears unfinished', () => {
+  it('reject a job that disappears from the queue without being completed', () => {
     expect(rejectedBy({ writes, deliveries: [delivery(1)] })).toEqual(['lost job']);
   });
 

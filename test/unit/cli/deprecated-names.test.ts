@@ -36,16 +36,19 @@ it.each([
   ['--store', 'restore p --store c', 'restore p --source-cluster c'],
   ['--existing', 'restore p --existing keep', 'restore p --on-conflict skip'],
   ['--existing', 'restore p --existing replace', 'restore p --on-conflict overwrite'],
-])('accepts %s with a warning and omits it from the help: %s', async (old, deprecatedLine, currentLine) => {
-  const { name, options, help, stderr } = await parse(currentLine);
-  expect(stderr).toBe('');
-  expect(help).not.toMatch(new RegExp(`(\\||  )${old}\\s`));
-  expect(await parse(deprecatedLine)).toMatchObject({
-    name,
-    options,
-    stderr: expect.stringContaining(`${old} is deprecated; use `),
-  });
-});
+])(
+  'the CLI accepts the deprecated name %s with a warning and omits it from the help: %s',
+  async (old, deprecatedLine, currentLine) => {
+    const { name, options, help, stderr } = await parse(currentLine);
+    expect(stderr).toBe('');
+    expect(help).not.toMatch(new RegExp(`(\\||  )${old}\\s`));
+    expect(await parse(deprecatedLine)).toMatchObject({
+      name,
+      options,
+      stderr: expect.stringContaining(`${old} is deprecated; use `),
+    });
+  },
+);
 
 it('the CLI detects conflicts between options even if one is given by its deprecated name', async () => {
   await expect(parse('put k v --with o --ttl 1s')).rejects.toThrow('cannot be used with');

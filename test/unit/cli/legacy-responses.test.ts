@@ -28,7 +28,10 @@ it.each<[string, object, object]>([
     { phase: 'Good', endedAtMs: 2, markMs: 1, archived: 8 },
     { phase: 'Completed', completedAtMs: 2, recoveryPointMs: 1, partitionsCompleted: 8 },
   ],
-])('reads the %s response of both releases', (_name, former, current) => {
-  expect(parseResponse(JSON.stringify(former))).toEqual(current);
-  expect(parseResponse(JSON.stringify(current))).toEqual(current);
-});
+])(
+  'the CLI parses the %s response of both the previous and the current release',
+  (_name, former, current) => {
+    expect(parseResponse(JSON.stringify(former))).toEqual(current);
+    expect(parseResponse(JSON.stringify(current))).toEqual(current);
+  },
+);

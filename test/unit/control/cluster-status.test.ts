@@ -29,7 +29,7 @@ function greatestWithoutQuorum(cluster: FakeCluster, durationMs: number): number
 }
 
 describe('a partition with no serving primary', () => {
-  it('is reported as without quorum, with the reason, when leader selection fails', () => {
+  it('is reported as having no quorum, with the reason, when no replica can be elected leader', () => {
     const cluster = settledCluster();
     const record = cluster.document?.partitions[0];
     if (record === undefined) throw new Error('no partition');
@@ -127,8 +127,8 @@ describe('the default replication factor', () => {
   });
 });
 
-describe('workers before bootstrap', () => {
-  it('are reported as starting until they first connect, and can be reported as unreachable only afterwards', () => {
+describe('workers of a cluster that is not bootstrapped yet', () => {
+  it('are reported as "starting", not "unreachable", until they have connected once', () => {
     const cluster = new FakeCluster();
     const workers = [...cluster.workers.values()];
     for (const worker of workers) worker.alive = false;

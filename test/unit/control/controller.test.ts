@@ -22,7 +22,7 @@ describe('the initial ring configuration', () => {
     expect(cluster.controllers.get('c1')?.status().message).toBe('fully replicated');
   });
 
-  it('is created only once a majority of workers, enough for the replication factor, is available', () => {
+  it('is created only once a majority of the workers, and at least as many as the replication factor, is up', () => {
     const cluster = new FakeCluster({ workers: 5 });
     for (const id of ['w2', 'w3', 'w4']) cluster.worker(id).alive = false;
     cluster.startController();
@@ -102,7 +102,7 @@ describe('a worker that crashes', () => {
     expectIntact(cluster);
   });
 
-  it('and restarts immediately becomes primary again only in a new epoch', () => {
+  it('becomes primary again only in a new epoch, even if it restarts immediately', () => {
     const cluster = settledCluster();
     const before = structuredClone(cluster.document);
     const worker = cluster.worker('w2');
@@ -118,7 +118,7 @@ describe('a worker that crashes', () => {
     expectIntact(cluster);
   });
 
-  it('and loses its disk is rebuilt without waiting for the replacement delay', () => {
+  it('is rebuilt without waiting for the replacement delay if it returns with an empty disk', () => {
     const cluster = settledCluster({ limits: { replacementDelayMs: 600_000 } });
     const worker = cluster.worker('w2');
     worker.kill();
@@ -134,7 +134,7 @@ describe('a worker that crashes', () => {
 });
 
 describe('a cluster with multiple worker failures', () => {
-  it('reports lost quorum while two of three are down, and recovers when one returns', () => {
+  it('reports lost quorum while two of three workers are down, and recovers when one returns', () => {
     const cluster = settledCluster({ workers: 3, limits: { replacementDelayMs: 600_000 } });
     cluster.worker('w0').kill();
     cluster.worker('w1').kill();
@@ -150,7 +150,7 @@ describe('a cluster with multiple worker failures', () => {
     expectIntact(cluster);
   });
 
-  it('does not resume service from the remaining replica when two of three disks are lost', () => {
+  it('stays unavailable instead of serving from the last replica when two of three disks are lost', () => {
     const cluster = settledCluster({ workers: 3 });
     for (const id of ['w0', 'w1']) {
       cluster.worker(id).kill();
@@ -240,7 +240,7 @@ describe('the count of under-replicated partitions', () => {
     return { underReplicated, settling };
   };
 
-  it('includes, during a drain, only partitions that are still catching up after a planned change', () => {
+  it('attributes all under-replication during a worker drain to that planned change', () => {
     const cluster = settledCluster();
     let settling = 0;
     cluster.desiredState('w2', 'remove');
@@ -362,7 +362,7 @@ describe('during a network partition, the controller', () => {
     expectIntact(cluster);
   });
 
-  it('keeps the primaries of a worker that only the controller cannot reach, and relays messages through other workers', () => {
+  it('does not fail over a worker that it cannot reach directly as long as other workers can', () => {
     const cluster = settledCluster();
     const before = countPrimaryRoles(cluster, 'w1');
     cluster.cut('c1', 'w1');

@@ -20,19 +20,19 @@ function clockAt(wall: number, now = 0): EpochClock {
   return epochs;
 }
 
-describe('a controller that takes over', () => {
-  it('starts epochs at the clock value and increments from there', () => {
+describe('the clock-based epoch allocator of a new controller', () => {
+  it('derives its first epoch from the wall clock and then increments it', () => {
     const epochs = clockAt(today);
     expect(epochs.next(41)).toBe(clockToday + 1);
     expect(epochs.next(clockToday + 1)).toBe(clockToday + 2);
   });
 
-  it('starts above all epochs used before the whole cluster was rolled back', () => {
+  it('starts above all previously used epochs even if the whole cluster was rolled back', () => {
     const used = clockAt(today).next(41) + 5;
     expect(clockAt(today + 1_000).next(41)).toBeGreaterThan(used);
   });
 
-  it('rereads the clock when the ring configuration has been replaced by an older one', () => {
+  it('reads the wall clock again when the ring configuration has been replaced by an older one', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     epochs.setTime(dayMs, today + dayMs);
@@ -42,7 +42,7 @@ describe('a controller that takes over', () => {
   });
 });
 
-it('a second restore of a backup gets higher epochs than any that the first restore used', () => {
+it('restoring the same backup a second time uses higher epochs than any that the first restored cluster used', () => {
   const highest = clockToday - 100;
   const first = restoredEpoch(highest, today);
   const later = today + 600_000;
@@ -51,8 +51,8 @@ it('a second restore of a backup gets higher epochs than any that the first rest
   expect(restoredEpoch(highest, later)).toBeGreaterThan(used);
 });
 
-describe('an epoch counter that is ahead of the clock', () => {
-  it('continues immediately at the clock value plus a multiple of 2^32, if it is far ahead', () => {
+describe('the clock-based epoch allocator, when the stored epoch is ahead of the wall clock', () => {
+  it('jumps to the clock value plus a multiple of 2^32 if the stored epoch is far ahead', () => {
     const rebuilt = turn + 73;
     const epochs = clockAt(today);
     expect(epochs.next(rebuilt)).toBe(turn + clockToday + 1);
@@ -64,7 +64,7 @@ describe('an epoch counter that is ahead of the clock', () => {
     );
   });
 
-  it('stays within the same range of 2^32 epochs for decades', () => {
+  it('does not jump by another 2^32 at later controller starts, even over decades', () => {
     let counter = turn + 73;
     for (let year = 0; year < 40; year += 1) {
       const passedMs = year * 365 * dayMs;
@@ -73,13 +73,13 @@ describe('an epoch counter that is ahead of the clock', () => {
     }
   });
 
-  it('increments normally if the difference is within clock skew', () => {
+  it('increments normally if the difference is small enough to be clock skew', () => {
     const epochs = clockAt(today - 30_000);
     expect(epochs.next(clockToday)).toBe(clockToday + 1);
     expect(epochs.canAllocate(clockToday, true)).toBe(true);
   });
 
-  it('continues without waiting if an earlier controller’s clock was a day ahead', () => {
+  it('allocates epochs without waiting even if an earlier controller’s clock was a day ahead', () => {
     const epochs = clockAt(today);
     const ahead = clockToday + (dayMs / 1_000) * 16;
     expect(epochs.next(ahead)).toBe(turn + clockToday + 1);
@@ -88,7 +88,7 @@ describe('an epoch counter that is ahead of the clock', () => {
 });
 
 it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])(
-  'ignores an implausible clock reading of %d',
+  'the epoch allocator ignores an implausible clock reading of %d',
   (wall) => {
     const epochs = clockAt(wall);
     expect(epochs.next(41)).toBe(42);
@@ -96,7 +96,7 @@ it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])(
   },
 );
 
-it('the epoch counter is never lowered, and leaves headroom for numbering snapshot transfers', () => {
+it('the epoch counter never decreases, and stays far below Number.MAX_SAFE_INTEGER', () => {
   const counters = fc.double({ min: 0, max: 2 ** 42, noNaN: true }).map(Math.floor);
   fc.assert(
     fc.property(counters, fc.double({ min: 0, max: 1e15, noNaN: true }), (least, wall) => {
@@ -107,8 +107,8 @@ it('the epoch counter is never lowered, and leaves headroom for numbering snapsh
   );
 });
 
-describe('reconfigurations', () => {
-  it('are throttled when epochs advance faster than the clock, starting with planned reconfigurations', () => {
+describe('partition reconfigurations, each of which uses a new clock-based epoch', () => {
+  it('are throttled when the epochs get ahead of the wall clock, planned ones sooner than failovers', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     expect(epochs.canAllocate(clockToday + 15, true)).toBe(true);
@@ -120,7 +120,7 @@ describe('reconfigurations', () => {
     expect(epochs.canAllocate(clockToday + maxEpochsAheadOfClock, false)).toBe(true);
   });
 
-  it('are not throttled by a wall clock that is set back', () => {
+  it('are not throttled when the wall clock is set back', () => {
     const epochs = clockAt(today);
     expect(epochs.canAllocate(clockToday + 100, false)).toBe(true);
     epochs.setTime(10_000, today - dayMs);
@@ -129,7 +129,7 @@ describe('reconfigurations', () => {
 });
 
 describe('a newly created or recovered ring configuration', () => {
-  it('is usable immediately by the controller that recovered it, even if its epochs are 2^32 higher', () => {
+  it('lets the controller allocate epochs immediately, even if its epoch counter has jumped by 2^32', () => {
     const epochs = clockAt(today);
     const known = epochs.next(clockToday + 3);
     const { epochCounter } = epochs.countersAbove({ version: 9, epochCounter: known });
@@ -145,7 +145,7 @@ describe('a newly created or recovered ring configuration', () => {
     });
   });
 
-  it('derives its counters from the clock, above any that its predecessor may have used', () => {
+  it('gets a clock-based version and epoch counter that exceed any that the previous ring configuration may have used', () => {
     const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     expect(created).toEqual({ version: clockToday + 1, epochCounter: clockToday });
     const again = clockAt(today + 10_000).countersAbove(created);
@@ -153,7 +153,7 @@ describe('a newly created or recovered ring configuration', () => {
     expect(again.epochCounter).toBeGreaterThanOrEqual(created.epochCounter + maxUnobservedEpochs);
   });
 
-  it('is never so far ahead of the clock that an immediate restore would reuse epochs', () => {
+  it('jumps its epoch counter by 2^32 instead of running slightly ahead of the clock, so that a restore cannot reuse epochs', () => {
     const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     const again = clockAt(today).countersAbove(created);
     expect(again.epochCounter).toBe(turn + clockToday);

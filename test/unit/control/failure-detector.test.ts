@@ -47,8 +47,8 @@ function watched(...ids: string[]): Watched {
   return fixture;
 }
 
-describe('missed heartbeats', () => {
-  it('from a single worker get no grace period', () => {
+describe('the controller’s failure detector', () => {
+  it('declares a worker dead without a grace period if only that worker misses its heartbeats', () => {
     const fixture = watched('a', 'b');
     fixture.silence(2 * heartbeatTimeoutMs, 'b');
     expect(fixture.worker('a')).toMatchObject({
@@ -58,7 +58,7 @@ describe('missed heartbeats', () => {
     });
   });
 
-  it('from all workers get a grace period that ends shortly after the first worker responds again', () => {
+  it('grants a grace period if all workers miss their heartbeats, until shortly after the first one responds again', () => {
     const fixture = watched('a', 'b', 'c');
     fixture.silence(2 * heartbeatTimeoutMs);
     for (const id of ['a', 'b', 'c']) {
@@ -74,7 +74,7 @@ describe('missed heartbeats', () => {
     expect(fixture.worker('a').graceUntil).toBe(graceUntil);
   });
 
-  it('from a single worker get no grace period after a total outage has ended', () => {
+  it('grants no grace period for a single worker failure that follows an outage of all workers', () => {
     const fixture = watched('a', 'b');
     fixture.silence(2 * heartbeatTimeoutMs);
     fixture.receiveHeartbeat('a', 'b');

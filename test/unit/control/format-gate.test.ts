@@ -48,7 +48,7 @@ describe('a new data format', () => {
     expect([formatOf(cluster), minRollbackVersion(cluster)]).toEqual([next, nextRelease]);
   });
 
-  it('is a prerequisite for requests that write data in that format', () => {
+  it('must be enabled before requests that depend on it are accepted', () => {
     expect(() => requireDataFormat({ formatVersion: current }, next)).toThrow(
       expect.objectContaining({ code: 'upgrade-not-finalized' }),
     );
@@ -82,12 +82,12 @@ describe('a new data format', () => {
     expect(formatOf(cluster)).toBe(current);
   });
 
-  it('makes partitions unavailable on older workers when format-gate-needs-all-workers is disabled', () => {
+  it('is enabled too early and makes partitions unavailable when the safety rule format-gate-needs-all-workers is disabled', () => {
     disableRule('format-gate-needs-all-workers');
     expect(() => settledCluster(small)).toThrow('8 partitions without quorum');
   });
 
-  it('keeps replicas off a worker that joins with the earlier release and an empty disk', () => {
+  it('once enabled, prevents replicas from being assigned to a worker of an older release', () => {
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();
     cluster.worker('w3').start({ readsFormat: current, wiped: true });
@@ -97,7 +97,7 @@ describe('a new data format', () => {
     expectIntact(cluster);
   });
 
-  it('lets replicas be assigned to a worker of an earlier release when placement-needs-format-support is disabled', () => {
+  it('wrongly allows replicas on a worker of an older release when the safety rule placement-needs-format-support is disabled', () => {
     disableRule('placement-needs-format-support');
     const cluster = settledCluster({ ...small, readsFormat: next });
     cluster.worker('w3').kill();

@@ -45,14 +45,14 @@ function swapsInScenario(): number {
   return cluster.swaps;
 }
 
-describe('updates of the ring configuration', () => {
+describe('the controller, when its updates of the ring configuration are interrupted', () => {
   const swaps = swapsInScenario();
 
-  it('occur more than 20 times in the scenario that the interruption tests use', () =>
+  it('makes more than 20 such updates in the test scenario, so that the tests cover many interruption points', () =>
     expect(swaps).toBeGreaterThan(20));
 
   for (const outcome of ['conflict', 'lost', 'doneUnanswered'] as SwapOutcome[]) {
-    it(`converge when any one of them has the outcome ${outcome}`, () => {
+    it(`reaches the desired state when any one update has the outcome ${outcome}`, () => {
       for (let failing = 1; failing <= swaps; failing += 1) {
         const cluster = new FakeCluster(small);
         cluster.swapOutcome = (count) => (count === failing ? outcome : 'normal');
@@ -62,7 +62,7 @@ describe('updates of the ring configuration', () => {
     }, 300_000);
   }
 
-  it('converge when every response arrives after the timeout', () => {
+  it('reaches the desired state when the response to every update arrives after the timeout', () => {
     const cluster = settledCluster(small);
     cluster.swapLatencyMs = 3 * cluster.limits.ringUpdateTimeoutMs;
     cluster.worker('w1').kill();
@@ -74,7 +74,7 @@ describe('updates of the ring configuration', () => {
     expectIntact(cluster);
   });
 
-  it('converge when every second response arrives after the timeout', () => {
+  it('reaches the desired state when the response to every second update arrives after the timeout', () => {
     const cluster = settledCluster(small);
     cluster.swapOutcome = (count) => {
       cluster.swapLatencyMs = count % 2 === 0 ? 5 : 2 * cluster.limits.ringUpdateTimeoutMs;
@@ -90,7 +90,7 @@ describe('updates of the ring configuration', () => {
     expectEnd(cluster);
   });
 
-  it('converge after a temporary ring store outage', () => {
+  it('reaches the desired state after a temporary outage of the ring store', () => {
     const cluster = new FakeCluster(small);
     let failing = false;
     cluster.swapOutcome = () => (failing ? 'lost' : 'normal');
@@ -170,7 +170,7 @@ describe('a controller crash', () => {
     expect(unfinished).toBeGreaterThan(0);
   }, 300_000);
 
-  it('causes only one additional round of fencing, even with slow disks', () => {
+  it('during a reconfiguration costs only one additional epoch, even with slow disks', () => {
     const cluster = settledCluster({ partitionCount: 16, workers: 4 });
     for (const worker of cluster.workers.values()) worker.syncMs = () => 700;
     cluster.worker('w1').leaving = true;
@@ -199,8 +199,8 @@ describe('a controller crash', () => {
   });
 });
 
-describe('a leader that syncs its partitions slowly', () => {
-  it('does not time out as long as partitions keep completing', () => {
+describe('a reconfiguration whose new leader syncs its partitions slowly', () => {
+  it('does not time out as long as the leader keeps making progress', () => {
     const cluster = settledCluster({ partitionCount: 16, workers: 4 });
     for (const worker of cluster.workers.values()) {
       const turns = new Map<number, number>();
@@ -227,7 +227,7 @@ describe('two concurrent controllers', () => {
     expectEnd(cluster);
   });
 
-  it('converge when one started before the ring existed', () => {
+  it('converge even if one started before the initial ring configuration was created', () => {
     const cluster = new FakeCluster(small);
     for (const id of ['w0', 'w1', 'w2', 'w3']) cluster.cut('c1', id);
     cluster.startController('c1');
@@ -313,7 +313,7 @@ describe('the persisted ring configuration', () => {
     expectFullyReplicated(cluster);
   });
 
-  it('is not updated until a worker has reported, because it may be stale', () => {
+  it('is not updated by a new controller until a worker has reported, because the stored copy may be stale', () => {
     const cluster = settledCluster(small);
     for (const id of cluster.workers.keys()) cluster.worker(id).kill();
     cluster.stopController('c1');

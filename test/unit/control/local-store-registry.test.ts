@@ -46,26 +46,26 @@ function answerTo(
 
 const served = (fixture: PlannerFixture) => fixture.worker('c').replicas.set(0, report(false));
 
-it('the controller allows a new local store to vote', () => {
+it('the controller allows a worker with a newly created local store to vote', () => {
   expect(answerTo(() => undefined)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
-it('the controller attributes an unknown local store with epochs from before bootstrap to an earlier cluster', () => {
+it('the controller treats an unknown local store whose epochs predate the cluster as left over from an earlier cluster', () => {
   expect(answerTo(served)).toEqual({
     distrustReason: 'it was left over from an earlier cluster',
     isOfAnotherCluster: true,
   });
 });
 
-it('the controller accepts a local store that was populated by an abandoned reconfiguration of this cluster', () => {
+it('the controller trusts an unknown local store whose data came from an aborted reconfiguration of this cluster', () => {
   expect(answerTo(served, 4)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
-it('the controller does not decide whether a local store may vote until all its replicas are reported', () => {
+it('the controller decides whether a worker’s local store may vote only after the worker has reported all its replicas', () => {
   expect(answerTo((fixture) => (fixture.worker('c').complete = false))).toBeNull();
 });
 
-it('the controller does not decide whether a local store may vote while the ring configuration may lack recently added voters', () => {
+it('the controller does not decide whether a worker’s local store may vote while its ring configuration may be outdated', () => {
   const alone = (fixture: PlannerFixture) => {
     served(fixture);
     fixture.dead('b', 1_000);

@@ -84,8 +84,8 @@ function responses(readAt: number): string[] {
   );
 }
 
-describe('a newly opened local store', () => {
-  it('is validated only after the ring is reread, as another controller may have updated it', () => {
+describe('the controller’s check of a restarted worker for a rolled-back disk', () => {
+  it('waits until the ring configuration is reloaded, because another controller may have updated it', () => {
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
     receiveReport(reportOf(2), 100);
     expect(responses(99)).toEqual([]);
@@ -93,7 +93,7 @@ describe('a newly opened local store', () => {
     expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
-  it('does not update the recorded metadata before it is validated', () => {
+  it('does not record the worker’s reported state until the check has passed', () => {
     register.inherit(notesOf({}));
     receiveReport(reportOf(2), 100);
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
@@ -105,13 +105,13 @@ describe('a newly opened local store', () => {
   it.each([
     ['at the last known position (valid)', 20, ''],
     ['below the last known position (stale)', 21, 'earlier writes are missing'],
-  ])('is checked for a boot that starts %s', (_title, position, distrustReason) => {
+  ])('evaluates a boot that starts %s', (_title, position, distrustReason) => {
     register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
     receiveReport(reportOf(3), 100);
     expect(responses(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
   });
 
-  it('is validated against the latest metadata from any version of the ring', () => {
+  it('compares the disk with the latest state recorded in any version of the ring configuration', () => {
     register.inherit(notesOf({}));
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
@@ -119,7 +119,7 @@ describe('a newly opened local store', () => {
     expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
-  it('may not vote if it comes from a clone or an earlier incarnation of the cluster', () => {
+  it('bars a disk from voting if it comes from a clone of the cluster or from an earlier cluster', () => {
     register.inherit(notesOf());
     receiveReport(reportOf(3, { home: 'elsewhere' }), 100);
     expect(responses(100)).toEqual([expect.stringContaining('clone')]);
@@ -129,7 +129,7 @@ describe('a newly opened local store', () => {
   });
 });
 
-it('the controller tells all workers to trust the local store that survives a confirmed data loss', () => {
+it('after an administrator confirms a data loss, the controller tells all workers to trust the surviving local store', () => {
   const worker = receiveReport(reportOf(3, { votes: true }), 100);
   worker.distrustReason = 'its disk is stale';
   const fixture = new PlannerFixture();
@@ -145,8 +145,8 @@ it('the controller tells all workers to trust the local store that survives a co
   expect(worker.distrustReason).toBe('');
 });
 
-describe('the recorded local store metadata', () => {
-  it('keeps the latest four local stores of each worker', () => {
+describe('the controller’s metadata about the local stores of workers', () => {
+  it('covers the four most recent local stores of each worker', () => {
     const stores = ['1', '2', '3', '4', '5'].map((id) => ({ storeId: id }));
     register.inherit(notesOf({ id: 'a' }, ...stores));
     expect(register.buildMetadata(record).stores.map((store) => store.storeId)).toEqual([
@@ -170,12 +170,12 @@ describe('the recorded local store metadata', () => {
     expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
   });
 
-  it('keeps a reported eligibility to vote when an older report arrives late', () => {
+  it('still marks a local store as eligible to vote when an older report arrives late', () => {
     receiveReport(reportOf(3, { votes: true }), 100);
     expect(receiveReport(reportOf(3), 101).store?.report.votes).toBe(true);
   });
 
-  it('permanently records the partitions and epochs of a confirmed data loss, across controllers', () => {
+  it('permanently records the partitions and epochs of a confirmed data loss, even across a controller failover', () => {
     expect(register.buildMetadata(record).losses).toBeUndefined();
     const changed = (change: Partial<PartitionRecord>): RingRecord => ({
       ...record,

@@ -75,7 +75,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([holder('b'), holder('c')]).missing).toEqual(['a', 'd']);
   });
 
-  it('waits while a newer configuration may exist that includes a worker that is down', () => {
+  it('waits for a worker that is down if that worker may have a newer ring configuration', () => {
     const cut = { promised: epoch + 1 };
     const holders = ['b', 'c', 'd'].map((id) => holder(id, { ...cut, synced: epoch + 1 }));
     expect(plan(holders).missing).toEqual(['a']);
@@ -83,7 +83,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([...holders, holder('a')]).missing).toEqual([]);
   });
 
-  it('proceeds after an interrupted failover if no new voter can have joined', () => {
+  it('proceeds after an interrupted failover if that failover cannot have added a voter', () => {
     const cut = { promised: epoch + 1 };
     const three = ring({ partitions: ring().partitions.slice(0, 1) });
     const holders = [holder('b', { ...cut, ring: three }), holder('c', { ...cut, ring: three })];
@@ -95,7 +95,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([...holders, joined], { expected: [...expected, 'd'] }).missing).toEqual(['a']);
   });
 
-  it('proceeds without one of two voters, unless a replica is synced in a later epoch', () => {
+  it('with replication factor two proceeds without one of the two voters, unless a newer configuration may exist', () => {
     const partitions = [
       ['a', 'b'],
       ['c', 'd'],
@@ -115,7 +115,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([gone, ...['b', 'c', 'd'].map((id) => holder(id, single))]).missing).toEqual(['a']);
   });
 
-  it('does not rely on a local store that may be stale to identify the latest ring', () => {
+  it('does not trust a possibly rolled-back disk to confirm which ring configuration is the latest', () => {
     const newer = ring({}, 's', [epoch, epoch + 2]);
     const cut = { ring: newer, promised: epoch + 1 };
     const holders = [holder('b', cut), holder('c', cut)];
@@ -136,7 +136,7 @@ describe('recovery of the ring configuration from the workers', () => {
   });
 });
 
-describe('a volume left over from an earlier cluster', () => {
+describe('during recovery of the ring configuration, a volume left over from an earlier cluster', () => {
   const partitions = ring().partitions.map((record) => ({
     ...record,
     voters: [{ id: 'a', storeId: 'olda' }],
@@ -144,28 +144,28 @@ describe('a volume left over from an earlier cluster', () => {
   const single = ring({ version: 99, replicationFactor: 1, partitions });
   const leftOver = holder('a', { storeId: 'olda', ring: single });
 
-  it('is ignored, regardless of its ring version', () => {
+  it('is ignored, even if its ring configuration has a higher version', () => {
     expect(plan([leftOver, ...['b', 'c', 'd'].map((id) => holder(id))])).toEqual({
       version: 20,
       missing: [],
     });
   });
 
-  it('does not trigger recovery before the other workers respond', () => {
+  it('is not used as the source while other workers have not responded', () => {
     expect(plan([leftOver]).missing).toEqual(['b', 'c', 'd']);
     expect(plan([leftOver, holder('b', fresh)]).missing).toEqual(['c', 'd']);
   });
 });
 
-describe('local stores with another deployment ID', () => {
+describe('during recovery of the ring configuration, local stores from another deployment', () => {
   const there = { home: 'there' };
 
-  it('are ignored if any local store has this deployment ID', () => {
+  it('are ignored if at least one local store belongs to the current deployment', () => {
     const copies = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan([...copies, holder('d')]).missing).toEqual(['a', 'b', 'c']);
   });
 
-  it('are treated as a cluster that was moved to this deployment, once all workers have responded', () => {
+  it('are adopted as a relocated cluster if all workers have responded and none has data from the current deployment', () => {
     const moved = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan(moved).missing).toEqual(['d']);
     const { missing, homes } = planRingRecovery({

@@ -37,7 +37,7 @@ describe('quarantined local stores', () => {
     expect(ordersFor()).toEqual([{ worker: 'c', request: deletion }]);
   });
 
-  it('are deleted before the replicas on that worker are rebuilt, which may need the space', () => {
+  it('are deleted to free disk space even before the worker’s replicas have been rebuilt', () => {
     const orders = ordersFor((fixture) => {
       fixture.partition.voters[2] = { id: 'c', storeId: 'lost' };
       fixture.worker('c').replicas.clear();
@@ -105,7 +105,7 @@ describe('replicas that were removed from the ring configuration', () => {
     },
   );
 
-  it('are kept until their local store is validated, because it may belong to another cluster', () => {
+  it('are not deleted until the controller has verified that their local store belongs to this cluster', () => {
     const leave = (fixture: PlannerFixture) =>
       (fixture.partition.voters[2] = { id: 'c', storeId: 'its own' });
     expect(ordersFor(leave, storeReport({ votes: false }))).toEqual([]);
@@ -113,7 +113,7 @@ describe('replicas that were removed from the ring configuration', () => {
   });
 });
 
-describe('an untrusted local store', () => {
+describe('a local store that the controller distrusts because its disk was rolled back', () => {
   const report = storeReport({ votes: false, quarantined: [] });
   const distrusted = (fixture: PlannerFixture) => (fixture.worker('c').distrustReason = 'stale disk');
   const apart = (fixture: PlannerFixture) => {
@@ -121,7 +121,7 @@ describe('an untrusted local store', () => {
     fixture.dead('b', 1_000);
   };
 
-  it('is quarantined only while other replicas have all the data', () => {
+  it('is quarantined only if other replicas have all of its data', () => {
     const order = { type: 'quarantine', storeId: 'sc', runId: 'run-c', reason: 'stale disk' };
     expect(ordersFor(distrusted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
@@ -129,7 +129,7 @@ describe('an untrusted local store', () => {
     expect(ordersFor(apart, report)).toHaveLength(1);
   });
 
-  it('is kept while an unsafe recovery is pending, because it may have the most data', () => {
+  it('is kept while recovery from a data loss is pending, because it may have the most data', () => {
     const begins = (fixture: PlannerFixture) => {
       distrusted(fixture);
       Object.assign(fixture.partition, { epoch: 0 });

@@ -104,7 +104,7 @@ describe('failover', () => {
     expect([...planFailovers(fixture.view(), fixture.memory()).withoutQuorum.keys()]).toEqual([0]);
   });
 
-  it('excludes a partitioned primary from leader selection', () => {
+  it('does not re-elect a primary that is cut off from its followers', () => {
     const fixture = new PlannerFixture((s) => s.cut('a', 'b', 'c'));
     const [order] = planFailovers(fixture.view(), fixture.memory()).tasks;
     expect([...(order?.excluded ?? [])]).toEqual(['a']);
@@ -238,7 +238,7 @@ describe('replica replacement', () => {
     expect(text.join('; ')).toBe(expected);
   });
 
-  it('adds no learner beyond the concurrent transfer limit', () => {
+  it('starts no new replica once the limit of concurrent snapshot transfers is reached', () => {
     const fixture = new PlannerFixture((s) => s.wiped('c'));
     expect(
       planReplacements(fixture.view(), () => false, defaultLimits.maxConcurrentTransfers).changes,

@@ -26,7 +26,7 @@ const lagging = (...ids: string[]) => {
 const idsOf = (found: readonly RestartSafety[], isMeant: (worker: RestartSafety) => boolean) =>
   found.filter(isMeant).map(({ id }) => id);
 
-describe('restart safety', () => {
+describe('the check of which workers are safe to restart', () => {
   it('allows any worker to restart in a healthy cluster', () => {
     const found = safetyOf();
     expect(found.map(({ safe, withoutQuorum, reason }) => [safe, withoutQuorum, reason])).toEqual(
@@ -35,7 +35,7 @@ describe('restart safety', () => {
     expect(formatRestartSafety(found)).toBe('Any one worker can be restarted now.');
   });
 
-  it('allows only the dead worker to restart while one is dead', () => {
+  it('reports only the dead worker as safe to restart while one worker is dead', () => {
     const found = safetyOf((fixture) => fixture.dead('c', 1_000));
     expect(idsOf(found, ({ safe }) => safe)).toEqual(['c']);
     // The quorum needs two of `a`, `b` and `c`. Worker `d` has no replica.

@@ -33,7 +33,7 @@ function settlement(done: boolean): ReconfigurationOutcome {
 }
 
 describe('the reconfiguration timeout', () => {
-  it('doubles for a reconfiguration left pending by the previous controller and after each failure, until one succeeds', () => {
+  it('starts doubled if the previous controller left a reconfiguration pending, doubles after each failure, and resets on success', () => {
     const memory = memoryAfter(5, 7);
     expect(memory.timeoutFactor(0)).toBe(2);
     memory.taskEnded(settlement(false), 0);

@@ -33,7 +33,7 @@ function setUp() {
   return { document, record, worker, workers, read, stored: () => stored, token: () => token };
 }
 
-it('the controller keeps distrusting an outdated ring configuration, however often it is reloaded', () => {
+it('once the controller knows that the stored ring configuration is outdated, reloading it does not make it trusted again', () => {
   const { document, record, worker, read, stored, token } = setUp();
   // The counter jumps to the clock value, skipping over an epoch that a worker has promised.
   document.epochs.setTime(1, Date.UTC(2027, 0));
@@ -53,7 +53,7 @@ it('the controller keeps distrusting an outdated ring configuration, however oft
   expect(document.outdated).toEqual(stored());
 });
 
-it('the controller does not consider the ring configuration outdated when only one worker reports an out-of-range epoch', () => {
+it('an implausibly high epoch from a single worker does not make the controller consider its ring configuration outdated', () => {
   const { document, record, worker, workers, read } = setUp();
   document.epochs.setTime(1, Date.UTC(2026, 1));
   const report = (id: string, promisedEpoch: number) => {
@@ -72,7 +72,7 @@ it('the controller does not consider the ring configuration outdated when only o
   expect(report(other?.id ?? '', later)).toBe(false);
 });
 
-it('the controller does not consider the ring configuration outdated on the report of a worker whose boot ID is unknown', () => {
+it('a higher epoch from a worker that has not identified itself yet does not make the controller distrust its ring configuration', () => {
   const { document, record, worker } = setUp();
   const runId = worker.runId;
   worker.runId = '';

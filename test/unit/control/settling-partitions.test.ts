@@ -3,7 +3,7 @@ import { SettlingPartitionTracker } from '../../../core/control/status/settling-
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';
 
-it('after each reconfiguration, a primary gets a few heartbeats to report that it is serving', () => {
+it('after a reconfiguration, a partition counts as about to serve for a few heartbeat intervals until its new primary reports', () => {
   const settling = new SettlingPartitionTracker();
   const fixture = new PlannerFixture((initial) => initial.worker('a').replicas.set(0, report(false)));
   const view = fixture.view();

@@ -53,7 +53,7 @@ describe('after two of three disks are lost', () => {
     expect(loss(cluster)?.partitions).toEqual(partitions);
   });
 
-  it('the confirmation code restarts only the affected partitions, from the data on the third disk', () => {
+  it('confirming the data loss restarts only the affected partitions, using the data on the remaining disk', () => {
     const { cluster, partitions } = withTwoDisksGone();
     const before = structuredClone(cluster.document?.partitions ?? []);
     const kept = partitions.map((partition) => {
@@ -106,7 +106,7 @@ it('no code for confirming data loss is offered until the worker replacement del
 it.each([
   ['', false],
   [', even under a controller that never saw the old disks', true],
-])('reports that partitions with no remaining disk will restart empty%s', (_title, isNew) => {
+])('the controller reports that partitions with no remaining disk will restart empty%s', (_title, isNew) => {
   const cluster = settledCluster({ partitionCount: 4, workers: 3 });
   cluster.writeAll();
   for (const id of ['w0', 'w1', 'w2']) cluster.worker(id).kill();
@@ -120,7 +120,7 @@ it.each([
   expectFullyReplicated(cluster);
 });
 
-it('the code for confirming data loss differs for each combination of disks, log positions and epoch', () => {
+it('the confirmation code for accepting data loss changes whenever the affected disks, log positions or epoch change', () => {
   const others: ((fixture: PlannerFixture) => void)[] = [
     () => undefined,
     ({ partition }) => (partition.epoch += 1),
@@ -141,7 +141,7 @@ it('the code for confirming data loss differs for each combination of disks, log
   expect(new Set(codes).size).toBe(others.length);
 });
 
-describe('the surviving data of a partition', () => {
+describe('recovery of a partition after all its voters have lost their disks', () => {
   /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
   function allWiped(change: Partial<WorkerRecord> = {}) {
     const fixture = new PlannerFixture((changed) => {
@@ -154,11 +154,11 @@ describe('the surviving data of a partition', () => {
     return findUnconfirmedDataLoss(fixture.view())?.partitions[0];
   }
 
-  it('can come from a learner, so the partition does not restart empty', () => {
+  it('uses the data of a learner if there is one, instead of restarting empty', () => {
     expect(allWiped()).toMatchObject({ isEmpty: false, voters: [{ id: 'd', storeId: 'sd' }] });
   });
 
-  it('never comes from a clone of the cluster', () => {
+  it('never uses data from a clone of the cluster', () => {
     expect(
       allWiped({ distrustReason: 'it belongs to a clone of this cluster', isOfAnotherCluster: true })
         ?.isEmpty,

@@ -19,7 +19,7 @@ function withoutDocument(comesBack: 'wiped' | 'never'): { cluster: FakeCluster; 
   return { cluster, controller: cluster.startController('c2') };
 }
 
-it('unsafe ring recovery withholds its confirmation code while workers may still return, and ignores a wrong code', () => {
+it('forced recovery of a lost ring configuration offers a confirmation code only after a delay, and ignores a wrong code', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(4_000);
   expect(controller.status().unconfirmedDataLoss).toBeNull();
@@ -35,7 +35,7 @@ it('unsafe ring recovery withholds its confirmation code while workers may still
 });
 
 it.each(['wiped', 'never'] as const)(
-  'recovers the ring when the confirmation code is given (disks: %s)',
+  'the controller recovers a lost ring configuration once the confirmation code is given (disks: %s)',
   (comesBack) => {
     const { cluster, controller } = withoutDocument(comesBack);
     cluster.run(15_000);
@@ -50,7 +50,7 @@ it.each(['wiped', 'never'] as const)(
   },
 );
 
-it('unsafe ring recovery invalidates its confirmation code once one of the lost disks returns', () => {
+it('the confirmation code for forced recovery of a lost ring configuration becomes invalid when a missing worker returns', () => {
   const { cluster, controller } = withoutDocument('never');
   cluster.run(15_000);
   const { token: code = '' } = controller.status().unconfirmedDataLoss ?? {};

@@ -11,8 +11,8 @@ function recoveredWorkers(cluster: FakeCluster): unknown[] {
     .map(({ fields }) => fields.worker);
 }
 
-describe('a worker that connects', () => {
-  it('for the first time is not reported as recovered, however late it is', () => {
+describe('the controller’s "worker recovered" event', () => {
+  it('is not emitted when a worker connects for the first time, however late', () => {
     const cluster = settledCluster();
     const late = cluster.addWorker('w9');
     late.alive = false;
@@ -33,7 +33,7 @@ describe('a worker that connects', () => {
   it.each([
     ['after a short outage', downtimeMs],
     ['after its replicas were moved', 60_000],
-  ])('%s is reported as recovered', (_title, ms) => {
+  ])('is emitted for a worker that returns %s', (_title, ms) => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.run(ms);
@@ -42,7 +42,7 @@ describe('a worker that connects', () => {
     expect(recoveredWorkers(cluster)).toEqual(['w1']);
   });
 
-  it('is reported as recovered by a controller that started while it was down', () => {
+  it('is emitted for a returning worker even if the controller started while that worker was down', () => {
     const cluster = settledCluster();
     cluster.worker('w1').kill();
     cluster.stopController();

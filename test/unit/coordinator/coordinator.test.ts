@@ -27,7 +27,7 @@ beforeEach(() => {
   readBack = [];
 });
 
-describe('a request for a local primary', () => {
+describe('a request whose primary is on the worker that received it', () => {
   it('is passed to the local replica with the epoch from the ring', () => {
     workers.publish(buildRing(1, 4, 'a'));
     write();
@@ -66,7 +66,7 @@ describe('a request for a local primary', () => {
     },
   );
 
-  it('fails at its deadline as not applied, with the reason for the last rejection', () => {
+  it('that is rejected until its deadline fails as "not applied", with the reason for the last rejection', () => {
     workers.publish(buildRing(1, 4, 'a'));
     write();
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
@@ -78,7 +78,7 @@ describe('a request for a local primary', () => {
     expect(workers.a.coordinator.counts).toMatchObject({ inFlight: 0, timedOut: 1 });
   });
 
-  it('has an unknown outcome if it is a write that times out, and late responses are ignored', () => {
+  it('reports an unknown outcome for a write that times out, and ignores a late response', () => {
     workers.publish(buildRing(1, 4, 'a'));
     write();
     read();
@@ -91,7 +91,7 @@ describe('a request for a local primary', () => {
   });
 });
 
-describe('a request for a remote primary', () => {
+describe('a request whose primary is on another worker', () => {
   it('is forwarded once with all fields, and the full response is returned', () => {
     workers.publish(buildRing(1, 4, 'b'));
     const operation = put({
@@ -138,7 +138,7 @@ describe('a request for a remote primary', () => {
     expect(readBack).toEqual([outcome]);
   });
 
-  it('returns the length of the value instead of the value for a head-only read', () => {
+  it('returns only the length of the value for a HEAD read', () => {
     workers.publish(buildRing(1, 4, 'b'));
     read({ headOnly: true });
     workers.deliver();
@@ -150,7 +150,7 @@ describe('a request for a remote primary', () => {
     expect(readBack).toEqual([{ ...found, row, valueBytes: 1 }]);
   });
 
-  it('is never forwarded twice, even if two workers each consider the other the primary', () => {
+  it('is not forwarded a second time, even if two workers each consider the other the primary', () => {
     workers.a.replicas.record = buildRing(1, 4, 'b');
     workers.b.replicas.record = buildRing(2, 5, 'a');
     write();
@@ -164,7 +164,7 @@ describe('a request for a remote primary', () => {
     expect(written).toEqual([applied]);
   });
 
-  it('is written once when every frame is duplicated', () => {
+  it('is applied only once even if the network duplicates every message', () => {
     workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver(2);
@@ -224,8 +224,8 @@ describe('a request for a remote primary', () => {
   });
 });
 
-describe('a failover', () => {
-  it('only delays a request that found no reachable primary', () => {
+describe('request routing during a failover', () => {
+  it('holds a request while no primary is reachable, and sends it to the new primary', () => {
     workers.publish(buildRing(1, 4, 'c'));
     write();
     read();
@@ -239,7 +239,7 @@ describe('a failover', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('gives a forwarded write an unknown outcome, and retries a read, when the connection to the primary closes', () => {
+  it('reports an unknown outcome for a write, but retries a read, when the connection to the primary closes', () => {
     workers.publish(buildRing(1, 4, 'b'));
     write();
     read();
@@ -252,7 +252,7 @@ describe('a failover', () => {
     expect(workers.a.coordinator.counts.forwardFailures).toBe(2);
   });
 
-  it('retries on the new primary a read that the old one has not responded to', () => {
+  it('resends a read to the new primary if the old primary has not responded', () => {
     workers.publish(buildRing(1, 4, 'b'));
     read();
     workers.deliver();
@@ -263,7 +263,7 @@ describe('a failover', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('does not trigger retries for unaffected partitions', () => {
+  it('does not retry requests for unaffected partitions', () => {
     workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();
@@ -318,7 +318,7 @@ describe('an idempotency key', () => {
     expect(written).toEqual([notApplied('idempotencyConflict')]);
   });
 
-  it('keeps the outcome unknown when the retries time out', () => {
+  it('does not turn an unknown write outcome into "not applied" when all retries are rejected', () => {
     breakAndRecover().done(notApplied('moving'));
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
       workers.pass(50);

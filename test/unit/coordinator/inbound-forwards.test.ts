@@ -58,31 +58,34 @@ it.each([
   ['applied', 100, 1e9, 'applied'],
   ['applied', 1_000_000, 1e9, 'unknown'],
   ['unchanged', 1_000_000, 1e9, 'notApplied'],
-] as const)('reports an %s transaction with %d result bytes behind %d queued bytes as %s', (...row) => {
-  const [type, resultBytes, bulkBytes, expected] = row;
-  const b = new Receiver();
-  b.bulkBytes = bulkBytes;
-  b.takes(earlierRun, { ...put(), type: 'transaction' });
-  const receipt = { version: { epoch: 1, seq: 1 }, partition: 0, created: false, replayed: false, acks: 2 };
-  b.replicas.writes[0]?.done({ ...receipt, type, result: new Uint8Array(resultBytes) });
-  expect(b.sent.map((message) => 'result' in message && message.result)).toEqual([expected]);
-});
+] as const)(
+  'a primary reports a forwarded %s transaction with %d result bytes and %d bytes in the send queue as %s',
+  (...row) => {
+    const [type, resultBytes, bulkBytes, expected] = row;
+    const b = new Receiver();
+    b.bulkBytes = bulkBytes;
+    b.takes(earlierRun, { ...put(), type: 'transaction' });
+    const receipt = { version: { epoch: 1, seq: 1 }, partition: 0, created: false, replayed: false, acks: 2 };
+    b.replicas.writes[0]?.done({ ...receipt, type, result: new Uint8Array(resultBytes) });
+    expect(b.sent.map((message) => 'result' in message && message.result)).toEqual([expected]);
+  },
+);
 
-describe('a forwarded write', () => {
-  it('that arrives twice is executed once', () => {
+describe('duplicate detection for writes forwarded from another worker', () => {
+  it('executes a write that arrives twice only once', () => {
     const b = new Receiver();
     expect([b.takes(earlierRun), b.takes(earlierRun), b.takes(earlierRun + 1)]).toEqual([true, false, true]);
     expect(b.takes(earlierRun)).toBe(false);
   });
 
-  it('may use a lower request ID after a reconnect', () => {
+  it('accepts a lower request ID after the sender reconnects', () => {
     const b = new Receiver();
     b.takes(earlierRun + 5);
     b.disconnect();
     expect(b.takes(earlierRun)).toBe(true);
   });
 
-  it('is accepted after the sender’s clock was set back, even if requests from before the change arrive late', () => {
+  it('accepts writes after the sender’s clock was set back, even if older requests arrive late', () => {
     const b = new Receiver();
     b.takes(earlierRun + 5);
     b.disconnect();
@@ -93,7 +96,7 @@ describe('a forwarded write', () => {
     expect(b.takes(earlierRun + 6)).toBe(false);
   });
 
-  it('from a restarted sender is not mistaken for a duplicate, after any number of restarts', () => {
+  it('does not mistake a write from a restarted sender for a duplicate, after any number of restarts', () => {
     const b = new Receiver();
     for (let run = 0; run < 10; run += 1) {
       const first = earlierRun - run * 5_000_000;

@@ -23,7 +23,7 @@ beforeEach(() => {
   readBack = [];
 });
 
-describe('a congested peer connection', () => {
+describe('forwarding writes over a congested peer connection', () => {
   let calls: (() => void)[];
 
   beforeEach(() => {
@@ -41,7 +41,7 @@ describe('a congested peer connection', () => {
     expect(workers.wire).toHaveLength(2);
   });
 
-  it('rejects a large write as overloaded if capacity frees up too late or never', () => {
+  it('rejects a large write as overloaded if the connection has no capacity well before the request deadline', () => {
     write({ value: large });
     write({ value: large });
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
@@ -53,7 +53,7 @@ describe('a congested peer connection', () => {
     expect(workers.wire).toEqual([]);
   });
 
-  it('asks for send capacity again after a reconnect', () => {
+  it('sends a waiting large write exactly once after a reconnect', () => {
     write({ value: large });
     workers.disconnect();
     workers.reconnect();
@@ -63,7 +63,7 @@ describe('a congested peer connection', () => {
   });
 });
 
-it('a worker rejects reads of large values, but not small ones, while the send queue to the peer is long', () => {
+it('a primary rejects forwarded reads of large values, but not small ones, while its send queue to that peer is long', () => {
   let bulkBytes = 0;
   workers = new CoordinatorHarness({ bulkBytesTo: () => bulkBytes });
   workers.publish(buildRing(1, 4, 'b'));
@@ -101,7 +101,7 @@ describe('a primary that receives more writes than its disks can handle', () => 
     expect(written).toEqual(Array(20).fill(applied));
   });
 
-  it('rejects writes that have been queued too long, while it is still certain that they were not applied', () => {
+  it('rejects writes as overloaded if they are still queued shortly before their deadline', () => {
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
     const started = workers.a.replicas.writes.length;
     expect(started).toBeLessThan(10);
@@ -109,7 +109,7 @@ describe('a primary that receives more writes than its disks can handle', () => 
     expect(written[0]).toMatchObject(overloaded);
   });
 
-  it('admits one more write before the deadline when the earlier ones are stalled', () => {
+  it('starts one more queued write when the writes in flight make no progress', () => {
     const started = workers.a.replicas.writes.length;
     workers.pass(workers.limits.requestDeadlineMs * 0.4);
     expect(workers.a.replicas.writes).toHaveLength(started + 1);
@@ -125,7 +125,7 @@ describe('a primary that receives more writes than its disks can handle', () => 
   });
 });
 
-it('a primary rejects queued writes sooner when commits are slow, but admits one to detect a recovery', () => {
+it('a primary with slow commits rejects queued writes early, but lets one through to detect when commits are fast again', () => {
   const { requestDeadlineMs } = defaultLimits;
   const value = new Uint8Array(1024 * 1024);
   workers = new CoordinatorHarness();

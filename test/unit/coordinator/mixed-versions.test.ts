@@ -31,14 +31,17 @@ function forward(operation: WriteOperation, isPrimaryCurrent: boolean) {
   return { received: workers.b.replicas.writes.map((write) => write.operation), outcomes };
 }
 
-it.each([true, false])('requests a version-only read only from a current primary (%s)', (isCurrent) => {
-  const { received } = forward(putWithTtl(unconditional), isCurrent);
-  expect(received.map(({ type, headOnly = false }) => [type, headOnly])).toEqual([
-    ['transaction', isCurrent],
-  ]);
-});
+it.each([true, false])(
+  'a forwarded put with a TTL asks to omit the stored value only if the primary is upgraded (upgraded: %s)',
+  (isCurrent) => {
+    const { received } = forward(putWithTtl(unconditional), isCurrent);
+    expect(received.map(({ type, headOnly = false }) => [type, headOnly])).toEqual([
+      ['transaction', isCurrent],
+    ]);
+  },
+);
 
-it('a retry of a put is recognized even if a worker of release 0.2.0 sent the first attempt', () => {
+it('a retried put with a TTL is deduplicated even if a worker of release 0.2.0 forwarded the original request', () => {
   const operations = [
     { ...defaultOperationFields, type: 'put', key, value } as const,
     { ...defaultOperationFields, type: 'expire', key, by: 5_000 } as const,

@@ -20,7 +20,7 @@ function setUp() {
   return { request, results };
 }
 
-it('a worker responds to a malformed RPC with unknownKind, without using up a concurrency slot', () => {
+it('a worker rejects malformed peer RPCs without counting them toward its limit of concurrent RPCs', () => {
   const { request, results } = setUp();
   for (let id = 0; id < 1_000; id += 1) request(id, 'number', new Uint8Array(3));
   request(1_000, 'number', new Uint8Array(4));

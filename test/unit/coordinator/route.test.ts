@@ -22,7 +22,7 @@ describe('the route to the primary', () => {
     expect(routeToPrimary(seenBy('d', ['b']), 0, record('b'))).toEqual({ type: 'peer', peer: 'b' });
   });
 
-  it('distinguishes an unreachable primary from an unreachable quorum', () => {
+  it('fails with "unavailable" if only the primary is unreachable, and with "noQuorum" if most replicas are', () => {
     expect(routeToPrimary(seenBy('a', ['c']), 3, record('b'))).toEqual({
       type: 'none',
       reason: 'unavailable',

@@ -7,7 +7,7 @@ import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 
-it('a worker rejects writes but serves reads right after a long process pause, both before and after its next timer tick', () => {
+it('a worker rejects writes but still serves reads right after its process was paused for a long time', () => {
   const workers = new CoordinatorHarness();
   workers.publish(buildRing(1, 4, 'a'));
   const { coordinator, replicas } = workers.a;

@@ -39,7 +39,7 @@ describe('a read on a slow primary', () => {
     expect(readBack).toEqual([found]);
   });
 
-  it('ignores the rejection of an earlier attempt', () => {
+  it('ignores a late rejection of its first attempt and returns the result of the retry', () => {
     startReadWithDeadline(1);
     workers.b.replicas.takeRead().done(overloaded);
     workers.deliver();

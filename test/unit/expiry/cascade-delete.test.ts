@@ -106,7 +106,7 @@ class Primary {
 }
 
 it.each([1, 4_000])(
-  'deletes hundreds of dependent keys in batches, and their owner last (apply delay %i ms)',
+  'a primary deletes hundreds of dependent keys in batches, and their owner key last (apply delay %i ms)',
   (applyDelayMs) => {
     const primary = new Primary(applyDelayMs);
     expect(primary.open(2_000)).toBe('applied');
@@ -144,7 +144,7 @@ it('deleting an owner key also deletes its dependent keys, unless the preconditi
   expect(primary.tie('{s}a')).toBe('noOwner');
 });
 
-it('dependent keys are kept while their owner key is renewed, and one that is overwritten is detached', () => {
+it('a dependent key is deleted when its owner key finally expires, unless it was overwritten without an owner', () => {
   const primary = new Primary();
   primary.open(1_000);
   primary.tie('{s}a', '{s}b');
@@ -171,7 +171,7 @@ it('a primary expires many keys that are due at once, even before the first dele
   expect(names.filter((name) => primary.has(name))).toEqual([]);
 });
 
-it('a new primary tracks a dependent key whose write is in flight during its first expiry scan', () => {
+it('a dependent key that is written while a new primary scans for TTLs is still deleted with its owner key', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.forget();
@@ -182,7 +182,7 @@ it('a new primary tracks a dependent key whose write is in flight during its fir
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
 
-it('a primary tracks a dependent key whose write is paused for a consistent cut', () => {
+it('a dependent key that is written during the write pause of a backup is still deleted with its owner key', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.step();
@@ -196,7 +196,7 @@ it('a primary tracks a dependent key whose write is paused for a consistent cut'
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
 
-it('a transaction that deletes an owner key and depends on one of its dependent keys is rejected before any deletion', () => {
+it('a transaction that deletes an owner key and requires one of its dependent keys to exist is rejected without deleting anything', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.tie('{s}a', '{s}b');
@@ -225,7 +225,7 @@ it('a transaction whose reads are too large does not delete dependent keys', () 
 });
 
 it.each([0, 1, 2, 3])(
-  'a transaction that deletes an owner is atomic if its condition is broken after %i steps',
+  'a transaction that deletes an owner key stays atomic if its condition becomes false after %i steps',
   (steps) => {
     const primary = new Primary();
     primary.open(60_000);
@@ -242,7 +242,7 @@ it.each([0, 1, 2, 3])(
   },
 );
 
-describe('an interrupted cascading delete of an owner key', () => {
+describe('deleting a key together with its dependent keys in several steps', () => {
   const deletion = { ...put('{s}'), type: 'delete', value: new Uint8Array(0) } as const;
   const names = Array.from({ length: 450 }, (_, at) => `{s}${at}`);
 
@@ -264,7 +264,7 @@ describe('an interrupted cascading delete of an owner key', () => {
   it.each<[string, (primary: Primary) => unknown]>([
     ['a write breaks its condition', (primary) => primary.write(put('{s}'))],
     ['it reaches its time limit', (primary) => primary.skip(5_000)],
-  ])('has an unknown outcome if %s', (_, interrupt) => {
+  ])('reports an unknown outcome if %s', (_, interrupt) => {
     const { primary, outcomes } = beginDeletion();
     interrupt(primary);
     for (let steps = 0; steps < 20; steps += 1) primary.step();
@@ -274,7 +274,7 @@ describe('an interrupted cascading delete of an owner key', () => {
     expect(names.filter((name) => primary.has(name))).toEqual([]);
   });
 
-  it('has an unknown outcome if the primary changes', () => {
+  it('reports an unknown outcome if the primary changes partway through', () => {
     const { primary, outcomes } = beginDeletion();
     primary.a.fence(3);
     primary.a.publish({ epoch: 3, primary: { id: 'b', storeId: 'store-b', bootCount: 1 } });
@@ -283,7 +283,7 @@ describe('an interrupted cascading delete of an owner key', () => {
     expect(outcomes).toMatchObject([{ type: 'unknown' }]);
   });
 
-  it('has an unknown outcome if another operation of its transaction fails after the last batch', () => {
+  it('reports an unknown outcome if the transaction fails after the dependent keys were already deleted', () => {
     const primary = new Primary();
     primary.open(60_000);
     primary.tie('{s}a');

@@ -122,7 +122,7 @@ it('a history read pages back to the start of the log with bounded reads, regard
   expect(Math.max(...voters.reads.map(({ bytesMax }) => bytesMax))).toBeLessThanOrEqual(1024 * 1024);
 });
 
-it('a history read reads the expiry record of a key from the partition of that key', () => {
+it('a history read for the TTL metadata of a key is routed to the partition of that key', () => {
   const partitionCount = 256;
   const requested: number[] = [];
   const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };

@@ -20,7 +20,7 @@ it.each(customResources)('the revision of %s is up to date (if not, run `npm run
   });
 });
 
-it('the KvorumCluster CRD defines a marker field for every schema revision, so that older operators keep working', () => {
+it('the KvorumCluster CRD has a status field for every schema revision so far, which older operators use to check the CRD', () => {
   const { kvorumclusters } = definitions;
   const markers = schemaOf(kvorumclusters).properties?.status?.properties?.schema?.properties ?? {};
   const expected = Array.from({ length: crdRevision(kvorumclusters) }, (_, index) => `revision${index + 1}`);

@@ -38,7 +38,7 @@ const metadata = { name: 'kv', namespace: 'default', uid: 'uid-kv', generation: 
 const objectOf = (text: string): ApiObject => ({ ...(JSON.parse(text) as object), metadata });
 const base = buildObservedState({ workers: [{}, {}, {}] });
 
-it('the planner handles any fuzzed KvorumCluster without weakening its authentication and TLS modes', async () => {
+it('the operator handles any fuzzed KvorumCluster object without weakening its authentication and TLS modes', async () => {
   const example = exampleResource('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
   const previous = updateSavedSpec(emptySavedSpec, objectOf(JSON.stringify(example)), 1);
@@ -81,12 +81,12 @@ it.each([
       ];
     },
   ],
-] as const)('computes a status for any of the %s', async (resource, statusFor) => {
+] as const)('the operator computes a status for fuzzed %s', async (resource, statusFor) => {
   const check = (text: string) => JSON.stringify(statusFor(objectOf(text)));
   expect(await failedMutations(exampleResource(resource), check)).toEqual([]);
 });
 
-it('a fuzzed saved copy of the spec never weakens the authentication mode', async () => {
+it('fuzzing the operator’s saved copy of the spec never weakens the authentication mode', async () => {
   const record = {
     ...emptySavedSpec,
     uid: 'uid-kv',

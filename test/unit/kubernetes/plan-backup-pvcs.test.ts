@@ -32,7 +32,7 @@ describe('a backup PVC', () => {
     expect(served({ claimServers: left })).toEqual({ 'kv-backups': 'nightly 0' });
   });
 
-  it('that is a restore source is served until the cluster has a ring configuration', () => {
+  it('that is the source of a restore is served by a pod only until the restored cluster has started', () => {
     const overrides = { spec: { restore: claimed('old') }, noRing: true };
     expect(served(overrides)).toEqual({ 'kv-restored': 'old 1' });
     const claimServers = [serverOf('kv-restored', 'old')];

@@ -31,7 +31,7 @@ describe('the scaling plan for a cluster', () => {
     expect(replicasOf({ spec: { workers: 5 }, workers: [], replicas: null, noRing: true })).toBe(5);
   });
 
-  it('recreates every worker that has a volume while the ring configuration is unknown', () => {
+  it('keeps a pod for every existing worker volume while the ring configuration is unknown', () => {
     const claims = [claim(0), claim(5), { metadata: { name: 'data-other-worker-9' } }];
     expect(replicasOf({ spec: { workers: 4 }, workers: [], replicas: null, noRing: true, claims })).toBe(6);
   });
@@ -89,8 +89,8 @@ describe('the scaling plan for a cluster', () => {
   });
 });
 
-describe('the workers in the operator’s plan', () => {
-  it('use the pod IP, else the last known address, else the DNS name', () => {
+describe('the worker list that the operator passes to the controller', () => {
+  it('addresses each worker by its pod IP, falling back to its last known address and then its DNS name', () => {
     const { expected } = planCluster(
       buildObservedState({
         workers: [{ pod: 'none' }, { ip: '10.0.0.2' }, { pod: 'none' }, { pod: 'unready', ip: '10.0.0.4' }],
@@ -106,7 +106,7 @@ describe('the workers in the operator’s plan', () => {
     expect(expected[1]).toMatchObject({ id: 'kv-worker-1', peerPort: 7_400, clientPort: 8_080 });
   });
 
-  it('use node zones if there are enough of them, and otherwise one zone per node', () => {
+  it('uses the zone labels of the nodes if there are enough zones, and otherwise treats each node as its own zone', () => {
     const workers = [{ node: 'n1' }, { node: 'n2' }, { node: 'n3' }, { pod: 'none' as const }];
     const zones = (labels: Record<string, string>) =>
       planCluster(buildObservedState({ workers, zones: labels })).expected.map(({ zone }) => zone);

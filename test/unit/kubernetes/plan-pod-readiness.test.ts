@@ -9,7 +9,7 @@ import { buildObservedState, type StateDescription } from './observed-state-buil
 const withdrawn = (overrides: StateDescription) =>
   planCluster(buildObservedState(overrides)).notReadyMarks.map(({ pod }) => pod);
 
-describe('marking pods not ready', () => {
+describe('the operator marking the pods of dead workers as not ready', () => {
   it('sets Ready to False for a dead worker and leaves other conditions unchanged', () => {
     const { notReadyMarks: withdrawals } = planCluster(
       buildObservedState({ workers: [{}, { state: 'unreachable' }, {}, {}] }),
@@ -32,7 +32,7 @@ describe('marking pods not ready', () => {
     ]);
   });
 
-  it('marks several dead workers, as long as half of all workers are reachable', () => {
+  it('marks several pods at once only if at least half of all workers are reachable', () => {
     expect(withdrawn({ workers: [{ state: 'unreachable' }, {}, { state: 'unreachable' }, {}] })).toHaveLength(
       2,
     );
@@ -60,7 +60,7 @@ describe('marking pods not ready', () => {
     ).toHaveLength(1);
   });
 
-  it('does not make an outdated pod eligible for immediate deletion', () => {
+  it('does not cause a rolling update to delete a marked pod immediately', () => {
     const steps = (pod: 'withdrawn' | 'unready') =>
       planCluster(
         buildObservedState({ workers: [{}, {}, {}, { state: 'unreachable', pod, outdated: true }] }),

@@ -43,7 +43,7 @@ describe('the restore source of a KvorumCluster', () => {
     expect(after).toEqual(templateOf({ spec: {}, workers: [{}, {}, {}, {}] }));
   });
 
-  it('changes no pod while it is unknown whether a ring configuration exists', () => {
+  it('is not applied to the pods until the operator knows that the cluster has no ring configuration yet', () => {
     const observation = buildObservedState({
       spec: { restore: fromBucket },
       workers: [{}, {}, {}, {}],

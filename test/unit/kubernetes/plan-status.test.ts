@@ -122,7 +122,7 @@ describe('a worker that is added back after a scale-down', () => {
   const gone = { state: 'unreachable', holds: false } as const;
   const withLast = (last: WorkerDescription) => statusOf({ workers: [ready, ready, ready, ready, last] });
 
-  it('is reported as scaling up while its new pod may still start', () => {
+  it('is reported as scaling up, not as degraded, while its new pod is starting', () => {
     expect(withLast({ ...gone, pod: 'unready' })).toMatchObject({ phase: 'ScalingUp', bad: 'False' });
   });
 

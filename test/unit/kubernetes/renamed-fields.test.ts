@@ -119,17 +119,17 @@ const definitions = readCrds();
 describe.each(cases)('$resource with the names of release 0.2.0', ({ resource, object, parse, parsed }) => {
   const current = withCurrentNames(resource, object);
 
-  it('is not pruned by the current CRD, with either the old or the new field names', () => {
+  it('the current CRD preserves both the field names of release 0.2.0 and the new field names', () => {
     for (const version of [object, current])
       expect(pruned(version as StoredObject, definitions[resource])).toEqual(version);
   });
 
-  it('has the same meaning as with the current field names', () => {
+  it('a custom resource with the field names of release 0.2.0 is parsed the same as one with the new names', () => {
     expect(parse(object)).toMatchObject(parsed);
     expect(parse(current as ApiObject)).toEqual(parse(object));
   });
 
-  it('gets its status written under both the old and the new field names', () => {
+  it('the operator writes the status of a custom resource under both the old and the new field names', () => {
     const { status: { phase: _phase, ...previous } = {} } = object as { status?: { phase?: string } };
     expect(withPreviousNames(resource, current.status)).toEqual({ ...previous, ...current.status });
   });
@@ -144,18 +144,18 @@ describe('the operator’s saved copy of the spec', () => {
   };
   const record = updateSavedSpec(emptySavedSpec, objectOf(spec, 1, { revision4: true }), 4);
 
-  it('retains the renamed fields that the CRD of 0.2.0 prunes', () => {
+  it('preserves renamed fields when the older CRD of release 0.2.0 prunes them from the object', () => {
     const object = objectOf({ clients: {}, backup: { target: {} } }, 2, {});
     expect(effectiveSpec(updateSavedSpec(record, object, 4), object)).toEqual(spec);
   });
 
-  it('does not override a field that is set under its previous name', () => {
+  it('does not override a field that the object sets under its old name', () => {
     const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
     expect(updateSavedSpec(record, object, 4).retained).toEqual({});
   });
 });
 
-it('the operator does not apply the valid part of an invalid backup retention policy', () => {
+it('the operator ignores a backup retention policy entirely if any part of it is invalid', () => {
   expect(
     parseSchedule({ spec: { retention: { daily: 1, yearly: '10' } } } as ApiObject).retention,
   ).toBeNull();

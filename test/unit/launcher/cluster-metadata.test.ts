@@ -34,8 +34,8 @@ function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<Request
   return agreement.type === 'agreed' ? agreement.metadata : agreement.reason;
 }
 
-describe('the replication factor of a data directory', () => {
-  it('follows the worker count up to three, and is recorded as a default', () => {
+describe('the replication factor of a local cluster', () => {
+  it('defaults to the number of workers, up to three', () => {
     const factor = (workers: number) => agreed(null, { workers });
     expect(factor(1)).toMatchObject({ replicationFactor: 1, replicationFactorChosen: false });
     expect(factor(2)).toMatchObject({ replicationFactor: 2, replicationFactorChosen: false });
@@ -58,7 +58,7 @@ describe('the replication factor of a data directory', () => {
     });
   });
 
-  it('rejects a start with fewer workers than replicas', () => {
+  it('makes startup fail if there are fewer workers than replicas', () => {
     expect(agreed({}, { workers: 2 })).toMatch(
       /^the cluster in here requires 3 replicas, but --workers is 2/,
     );
@@ -67,8 +67,8 @@ describe('the replication factor of a data directory', () => {
   });
 });
 
-describe('the partition count of a data directory', () => {
-  it('is fixed once data exists, but not by a launch that wrote no data', () => {
+describe('the partition count of a local cluster', () => {
+  it('can be changed only as long as the cluster has no data', () => {
     expect(agreed({ partitions: 8 }, {})).toMatchObject({ partitions: 8 });
     expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(
       /8 partitions, which cannot be changed to 16/,

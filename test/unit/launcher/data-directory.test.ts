@@ -31,13 +31,13 @@ function makeWorkers(count: number): void {
   for (let number = 1; number <= count; number += 1) mkdirSync(path.join(directory, `worker-${number}`));
 }
 
-describe('the data directory of a restore', () => {
+describe('restoring a backup into a local data directory', () => {
   const makeRing = () => {
     mkdirSync(path.join(directory, 'controller'));
     writeFileSync(path.join(directory, 'controller', 'ring.json'), '{}');
   };
 
-  it('resumes only with the same backup, and rejects a restore once the cluster exists', () => {
+  it('can resume only with the same backup, and is rejected once the directory contains a cluster', () => {
     recordRestoreSource(directory, 'one');
     makeWorkers(4);
     expect(() => checkRestore(directory, 'another')).toThrow('unfinished restore of another backup');
@@ -52,8 +52,8 @@ describe('the data directory of a restore', () => {
   });
 });
 
-describe('a data directory', () => {
-  it('starts every worker that has data, and at least the default number', () => {
+describe('opening the data directory of a local cluster', () => {
+  it('defaults to four workers, or more if more workers have data', () => {
     expect(opened()).toMatchObject({ workers: 4, replicationFactor: 3 });
     makeWorkers(1);
     expect(opened()).toMatchObject({ workers: 4 });
@@ -62,7 +62,7 @@ describe('a data directory', () => {
     expect(opened({ workers: 5 })).toMatchObject({ workers: 5 });
   });
 
-  it('fixes its partition count only once it has data', () => {
+  it('allows the partition count to change only until there is data', () => {
     const { clusterId } = opened({ partitions: 8 });
     expect(opened({ partitions: 16 })).toMatchObject({ partitions: 16, clusterId });
     makeWorkers(3);
@@ -98,12 +98,12 @@ describe('a data directory', () => {
     },
   );
 
-  it('is rejected if cluster.json is corrupt and there is no ring configuration', () => {
+  it('fails if cluster.json is corrupt and there is no ring configuration', () => {
     writeFileSync(path.join(directory, 'cluster.json'), '');
     expect(() => opened()).toThrow('cluster.json is corrupt: restore the file, or choose another directory');
   });
 
-  it('keeps a replication factor above the default if only the ring configuration records it', () => {
+  it('takes a non-default replication factor from the ring configuration if cluster.json is missing', () => {
     makeWorkers(5);
     mkdirSync(path.join(directory, 'controller'));
     const ring = { formatVersion: 3, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };

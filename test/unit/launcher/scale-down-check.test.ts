@@ -24,12 +24,12 @@ describe('restarting a cluster with fewer workers', () => {
     expect(checkScaleDown(ringOn([1, 2, 3], [1, 2, 4], [4, 3, 2]), firstThree)).toBe('');
   });
 
-  it('lists the workers without which partitions would be unavailable', () => {
+  it('is rejected with the names of the omitted workers if partitions would lose their quorum', () => {
     const message = checkScaleDown(ringOn([1, 2, 3], [1, 4, 5], [5, 3, 2]), firstThree);
     expect(message).toContain('--workers 3 omits worker-4, worker-5, without which 1 of 3 partitions');
   });
 
-  it('never leaves out a worker that has one of only two replicas, or the only replica', () => {
+  it('is rejected if an omitted worker holds a replica of a partition that has only one or two replicas', () => {
     expect(checkScaleDown(ringOn([3, 4]), firstThree)).toContain('omits worker-4');
     expect(checkScaleDown(ringOn([4]), firstThree)).toContain('omits worker-4');
   });

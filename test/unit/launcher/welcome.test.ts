@@ -10,7 +10,7 @@ function processes(workers: number): WelcomeInput[] {
   return [{ pid: 100, plan: { role: 'controller', url } }, ...started];
 }
 
-describe('the welcome message', () => {
+describe('the launcher’s welcome message', () => {
   it('suggests killing a worker when that is safe', () => {
     const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
     const text = formatWelcome(processes(4), view, 'here');
@@ -32,11 +32,18 @@ describe('the welcome message', () => {
       /Restart with --replication-factor 0 to use the default of three\./,
     ],
     [4, '256 partitions under-replicated', 'replicas', /three replicas: 256 partitions under-replicated\.\n/],
-  ])('warns instead for %i workers with %s', (workers, message, waitingFor, expected) => {
-    const text = formatWelcome(processes(workers), { message, waitingFor, isFullyReplicated: false }, 'here');
-    expect(text).toMatch(expected);
-    expect(text).not.toContain('No data is lost');
-  });
+  ])(
+    'shows a warning instead of suggesting to kill a worker for %i workers with %s',
+    (workers, message, waitingFor, expected) => {
+      const text = formatWelcome(
+        processes(workers),
+        { message, waitingFor, isFullyReplicated: false },
+        'here',
+      );
+      expect(text).toMatch(expected);
+      expect(text).not.toContain('No data is lost');
+    },
+  );
 
   it('adds a bearer token to the examples when access control is enabled', () => {
     const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
@@ -57,7 +64,7 @@ describe('the welcome message', () => {
     );
   });
 
-  it('is followed by the suggestion to kill a worker once there are three replicas', () => {
+  it('is followed by a suggestion to try a failover by killing a worker once there are three replicas', () => {
     expect(formatFullyReplicatedNotice(processes(3))).toContain('No data is lost:\n\n  kill -9 101');
   });
 });

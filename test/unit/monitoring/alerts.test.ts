@@ -151,11 +151,11 @@ describe('alerts', () => {
   });
 });
 
-describe('alerting rules with shortened durations', () => {
+describe('shortening the durations of alerting rules for tests', () => {
   const fast = scaleRuleDurations(buildRulesFile(alertGroups), 60, 5);
   const slow = buildRulesFile(alertGroups);
 
-  it('differ from the originals only in their range, `offset` and `for` durations', () => {
+  it('changes only the range, `offset` and `for` durations', () => {
     const withoutDurations = (text: string) => text.replace(/\[\w+\]|offset \w+/g, '');
     fast.groups.forEach((group, index) => {
       const same = slow.groups[index]?.rules ?? [];
@@ -168,7 +168,7 @@ describe('alerting rules with shortened durations', () => {
     });
   });
 
-  it('divide each duration, but keep rate windows long enough for several scrapes', () => {
+  it('divides each duration, but keeps rate windows long enough for several scrapes', () => {
     const [rule] = scaleRuleDurations(
       {
         groups: [
@@ -193,7 +193,7 @@ describe('alerting rules with shortened durations', () => {
     expect(rule?.annotations.description).toBe('for 10m');
   });
 
-  it('parse Prometheus duration strings', () => {
+  it('parses Prometheus duration strings', () => {
     expect(['30s', '5m', '1h30m', '14d'].map(parsePrometheusDuration)).toEqual([30, 300, 5_400, 1_209_600]);
     expect(() => parsePrometheusDuration('5 minutes')).toThrow('not a duration');
   });

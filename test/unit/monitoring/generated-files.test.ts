@@ -70,13 +70,13 @@ describe('the dashboards directory of the chart', () => {
 });
 
 describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
-  it('has variables for the data source, namespace and cluster', () => {
+  it('each Grafana dashboard has variables for the data source, namespace and cluster', () => {
     expect(templating.list.map(({ name }) => name)).toEqual(
       expect.arrayContaining(['datasource', 'namespace', 'cluster']),
     );
   });
 
-  it('summarizes availability, durability and latency in its top row', () => {
+  it('each Grafana dashboard summarizes availability, durability and performance in its top row', () => {
     const [heading, ...rest] = panels;
     expect(heading?.title).toBe('Summary');
     const top = rest.slice(
@@ -89,19 +89,19 @@ describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
     );
   });
 
-  it('shows quorum latency as a heat map and as quantiles', () => {
+  it('each Grafana dashboard shows quorum latency as a heat map and as quantiles', () => {
     const types = panels.filter(({ title }) => title.startsWith('Quorum latency')).map(({ type }) => type);
     expect(types).toEqual(['heatmap', 'timeseries']);
   });
 
-  it('has a description and a query for each panel', () => {
+  it('each Grafana dashboard has a description and a query for every panel', () => {
     for (const { type, title, description = '', targets = [] } of panels) {
       if (type === 'row') continue;
       expect([title, description.length > 15, targets.length > 0]).toEqual([title, true, true]);
     }
   });
 
-  it('has no panels that overlap or exceed the grid', () => {
+  it('each Grafana dashboard has no panels that overlap or exceed the grid', () => {
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
     const taken = new Set<string>();
     for (const { gridPos, title } of panels) {

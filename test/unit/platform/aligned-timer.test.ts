@@ -4,7 +4,7 @@ import { msToAlignedTime, startAlignedTimer } from '../../../platform/time/align
 import { Ticker } from '../../../platform/time/ticker.js';
 
 describe('msToAlignedTime', () => {
-  it('waits until a multiple of the period that is at least a quarter period away', () => {
+  it('returns the delay until the next multiple of the period that is at least a quarter period away', () => {
     for (let wall = 1_000_000; wall < 1_000_500; wall += 1) {
       const wait = msToAlignedTime(250, wall);
       expect((wall + wait) % 250).toBe(0);
@@ -14,7 +14,7 @@ describe('msToAlignedTime', () => {
   });
 });
 
-describe('an aligned timer', () => {
+describe('a timer aligned to multiples of its period', () => {
   beforeEach(() => {
     jest.useFakeTimers({ now: 1_000_090 });
   });
@@ -22,7 +22,7 @@ describe('an aligned timer', () => {
     jest.useRealTimers();
   });
 
-  it('fires at every aligned time, once each, until it is stopped', () => {
+  it('fires exactly once at each multiple until it is stopped', () => {
     const at: number[] = [];
     const stop = startAlignedTimer(() => at.push(Date.now()), 500);
     jest.advanceTimersByTime(1_600);
@@ -41,7 +41,7 @@ describe('an aligned timer', () => {
     expect(runs).toBe(1);
   });
 
-  it('does not cause duplicate ticks when a ticker wakes itself during a tick', () => {
+  it('does not schedule duplicate ticks when `wake` is called during a tick', () => {
     let ticks = 0;
     const ticker: Ticker = new Ticker(
       () => {
@@ -58,7 +58,7 @@ describe('an aligned timer', () => {
     expect(jest.getTimerCount()).toBe(0);
   });
 
-  it('makes idle tickers that started at different times wake together', () => {
+  it('fires at the same times as other idle timers, even if they started at different times', () => {
     const at: number[][] = [[], []];
     const pace = { everyMs: 50, idleMs: 250 };
     const tickers = at.map(

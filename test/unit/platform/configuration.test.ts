@@ -72,7 +72,7 @@ describe('readConfiguration', () => {
     expect(valuesOf(['--config', 'c'], {}, { c: 'replacementDelayMs: 8000' }).replacementDelayMs).toBe(8_000);
   });
 
-  it('keeps buffer limits large enough for values written under a higher size limit', () => {
+  it('raises buffer limits to a minimum that still fits values written under an earlier, higher size limit', () => {
     const lowered = ['--max-peer-queue-bytes', '200KiB', '--max-value-bytes', '64KiB'];
     expect(limitsFromSettings(valuesOf(lowered))).toMatchObject({
       limits: { maxPeerQueueBytes: 32 * 1024 * 1024, maxValueBytes: 64 * 1024 },

@@ -50,7 +50,7 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
   const [name = ''] = configFileKeys(key);
   const values = { [key]: setting?.parse(text) };
 
-  it('the setting is accepted under its deprecated flag, environment variable and file key, with a warning', () => {
+  it('a renamed setting is accepted under its deprecated flag, environment variable and config file key, with a warning', () => {
     expect(values[key]).not.toEqual(setting?.defaultValue);
     for (const old of configFileKeys(deprecated.key)) {
       expect(read(setting?.placeholder === '' ? [flagName(old)] : [flagName(old), oldText])).toMatchObject({
@@ -69,7 +69,7 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
     }
   });
 
-  it('the setting is passed to pods under both its current and its deprecated name, which causes no warning', () => {
+  it('a renamed setting is passed to pods under both its new and its deprecated name without causing a warning', () => {
     const variables = withDeprecatedVariables({ [environmentVariableName(name)]: text });
     expect(variables[environmentVariableName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
     expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { KeepaliveTimer } from '../../../platform/stream/keepalive-timer.js';
 
-it('the keepalive timer checks connections as often as peers expect, even with a very long local timeout', async () => {
+it('the keepalive timer still checks peer connections frequently when the local idle timeout is very long', async () => {
   const checks = new KeepaliveTimer(3_600_000, () => performance.now());
   const checked = await new Promise<string>((resolve) => {
     const stream = { check: () => resolve('checked') };

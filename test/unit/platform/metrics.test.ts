@@ -38,7 +38,7 @@ describe('Metrics', () => {
     expect(text).toContain('# TYPE kvorum_drops_total counter\nkvorum_drops_total 7');
   });
 
-  it('exports a histogram from the bucket counts of its Distribution object', async () => {
+  it('exports a BucketHistogram in the Prometheus text format', async () => {
     const metrics = new Metrics();
     const short = new BucketHistogram([0.1, 1]);
     const declaration = histogram('kvorum_wait_seconds', 'Waits.', [0.1, 1], { kind: ['short', 'long'] });
@@ -88,7 +88,7 @@ describe.each([
   ['worker', workerMetricDeclarations],
   ['controller', controllerMetricDeclarations],
 ])('the metric declarations of the %s', (_program, declarations) => {
-  it('have unique names that follow the Prometheus conventions', () => {
+  it('all declared metrics have unique names that follow the Prometheus conventions', () => {
     const names = declarations.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     for (const { name, type } of declarations) {
@@ -98,12 +98,12 @@ describe.each([
     }
   });
 
-  it('have a full sentence as help text', () => {
+  it('every declared metric has a full sentence as its help text', () => {
     for (const { name, help } of declarations)
       expect([name, help]).toEqual([name, expect.stringMatching(/^.{20,}\.$/)]);
   });
 
-  it('have ascending histogram buckets', () => {
+  it('every declared histogram has buckets in ascending order', () => {
     for (const declaration of declarations) {
       if (declaration.type !== 'histogram') continue;
       expect([...declaration.buckets]).toEqual([...declaration.buckets].sort((a, b) => a - b));

@@ -30,7 +30,7 @@ async function waitIterations(count: number): Promise<void> {
 }
 
 describe('EndOfTickScheduler', () => {
-  it('runs deferred work, including nested work, before flushes', async () => {
+  it('runs `defer` callbacks, including nested ones, before `flush` callbacks', async () => {
     const endOfTick = new EndOfTickScheduler();
     const order: string[] = [];
     endOfTick.flush(() => order.push('flush'));
@@ -43,7 +43,7 @@ describe('EndOfTickScheduler', () => {
     expect(order).toEqual(['work', 'more work', 'flush']);
   });
 
-  it('runs the callbacks registered to run last after all flushes, and then flushes their output', async () => {
+  it('runs `last` callbacks after all `flush` callbacks, and then runs the work that they schedule', async () => {
     const endOfTick = new EndOfTickScheduler();
     const order: string[] = [];
     endOfTick.last(() => {
@@ -74,7 +74,7 @@ describe('EndOfTickScheduler', () => {
     while (runs < 1_000) await waitIterations(1);
   });
 
-  it('is postponed while sockets have more data, up to a limit', async () => {
+  it('postpones its callbacks for a limited number of event loop iterations while sockets keep delivering data', async () => {
     const endOfTick = new EndOfTickScheduler();
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));

@@ -25,12 +25,12 @@ describe('a traceparent', () => {
   });
 });
 
-describe('without a trace endpoint', () => {
-  it('no tracer is created', async () => {
+describe('tracing', () => {
+  it('creates no tracer if no trace endpoint is configured', async () => {
     expect(await startTracer({ endpoint: null, ratio: 1, service: 's', instance: 'i' })).toBeNull();
   });
 
-  it('OpenTelemetry is not loaded, although it is when an endpoint is set', () => {
+  it('loads OpenTelemetry only if a trace endpoint is configured', () => {
     const module = path.resolve(import.meta.dirname, '../../../platform/traces/start-tracer.js');
     const program = `
       import { createRequire } from 'node:module';

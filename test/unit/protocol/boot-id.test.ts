@@ -37,7 +37,7 @@ describe('the boot ID of a worker', () => {
     },
   );
 
-  it('distinguishes deployment IDs and treats an empty one as matching any', () => {
+  it('matches only the same deployment ID, except that an empty deployment ID matches any', () => {
     expect(isSameDeployment('a', 'a')).toBe(true);
     expect(isSameDeployment('a', 'b')).toBe(false);
     expect([isSameDeployment('a', ''), isSameDeployment('', 'b')]).toEqual([true, true]);

@@ -33,7 +33,7 @@ const entry = encodeEntry(
 );
 
 describe('V8’s small integer representation', () => {
-  it('is distinguishable from a float, and is produced by toSmallInteger', () => {
+  it('is used for the result of toSmallInteger, even if the input was stored as a float', () => {
     const [float = 0] = Float64Array.of(7);
     expect(isSmall(7)).toBe(true);
     expect(isSmall(float)).toBe(false);

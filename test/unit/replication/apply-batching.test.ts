@@ -22,7 +22,7 @@ function committed(
   return a;
 }
 
-describe('committed entries', () => {
+describe('committed log entries', () => {
   it('are batched for up to the configured delay before they are applied to the table', () => {
     const a = committed(1, { applyDelayMs: 2_000 });
     a.pass(2_000 - tickIntervalMs);
@@ -31,7 +31,7 @@ describe('committed entries', () => {
     expect(a.applied).toHaveLength(1);
   });
 
-  it('are applied earlier when the worker’s time slot in the staggered schedule comes first', () => {
+  it('are applied before the delay ends if this worker’s turn in the staggered apply schedule comes first', () => {
     const a = new ScriptedWorker({}, { applyDelayMs: 2_000 });
     a.serve(epoch);
     // The clock started at the beginning of one of this worker's apply slots.
@@ -61,7 +61,7 @@ describe('committed entries', () => {
     expect(a.write('another')).toEqual([]);
   });
 
-  it('skip the apply delay while another large batch is pending', () => {
+  it('are applied without the usual delay if a large backlog remains after the previous batch', () => {
     const a = committed(10, { ...longApplyDelay, maxApplyLagEntries: 60 });
     a.pass(tickIntervalMs);
     for (let number = 11; number <= 25; number += 1) a.write(String(number));
@@ -99,7 +99,7 @@ describe('applying entries on a nearly full disk', () => {
   });
 });
 
-describe('releasing applied entries from memory', () => {
+describe('freeing the memory of applied log entries', () => {
   /** Limits under which ten entries are released per step. */
   const inSteps = { maxApplyLagEntries: 1_200, applyDelayMs: 1 };
 
@@ -107,7 +107,7 @@ describe('releasing applied entries from memory', () => {
     return a.replica.leader?.unapplied.size ?? 0;
   }
 
-  it('proceeds in steps, one per event loop iteration', () => {
+  it('frees a limited number of entries per event loop iteration', () => {
     const a = committed(25, inSteps);
     a.pass(tickIntervalMs);
     expect(a.replica.log.appliedSeq).toBe(0);
@@ -137,7 +137,7 @@ describe('releasing applied entries from memory', () => {
     expect(a.checkpoints).toHaveLength(1);
   });
 
-  it('retains only the unapplied versions of a frequently written key', () => {
+  it('keeps in memory only those versions of a frequently written key that are not applied yet', () => {
     const a = committed(30, inSteps, () => 'counter');
     for (let number = 31; number <= 50; number += 1) a.write('counter');
     a.settle();

@@ -24,8 +24,8 @@ function follow(a: ScriptedWorker, commitSeq: number, entries: Entry[]): void {
   a.settle();
 }
 
-describe('a replica at its limit of unapplied bytes', () => {
-  it('rejects entries until the backlog is applied, each time it reaches the limit', () => {
+describe('a follower that has reached its limit of log bytes not yet applied to the table', () => {
+  it('rejects new entries until the backlog is applied, and then accepts them again', () => {
     const a = new ScriptedWorker();
     for (let round = 0; round < 3; round += 1) {
       const before = a.replica.log.lastSeq;
@@ -50,7 +50,7 @@ describe('a replica at its limit of unapplied bytes', () => {
   });
 });
 
-it('a replica rejects large values but accepts small ones while its unapplied bytes exceed half the limit', () => {
+it('a primary rejects large writes but accepts small ones while its backlog of unapplied log entries exceeds half the limit', () => {
   const a = new ScriptedWorker();
   for (let at = 1; at <= count / 2; at += 1) follow(a, 0, [large(at)]);
   a.serve(2);

@@ -21,7 +21,7 @@ it.each([
   ['the latest entry', { epoch: 3, seq: 4 }, true],
   ['an entry overwritten in another epoch', { epoch: 2, seq: 3 }, false],
   ['a position beyond the end of the log', { epoch: 3, seq: 5 }, false],
-])('decides whether a watcher can resume from %s', (_title, position, can) => {
+])('the change feed determines whether a watcher can resume from %s', (_title, position, can) => {
   expect(isLogRetainedFrom(log, position)).toBe(can);
 });
 

@@ -17,12 +17,12 @@ function suspended(forMs: number): { hasLease: boolean; jumps: number } {
 }
 
 describe('a primary whose host was suspended', () => {
-  it('drops its read lease when the pause reaches the clock drift margin', () => {
+  it('drops its read lease if the suspension lasted at least as long as the margin for clock drift', () => {
     for (const forMs of [readLeaseMarginMs, 100, 190, 5_000]) expect(suspended(forMs).hasLease).toBe(false);
     expect(suspended(readLeaseMarginMs / 4).hasLease).toBe(true);
   });
 
-  it('counts a clock jump only for a long pause, not for gradual clock adjustment', () => {
+  it('records a clock jump in its statistics only for a long suspension, not for a small clock adjustment', () => {
     expect(suspended(readLeaseMarginMs).jumps).toBe(0);
     expect(suspended(leaseMs).jumps).toBe(1);
   });
@@ -44,7 +44,7 @@ function hasLeaseAfter(ownMs: number, theirMs: number): boolean {
 }
 
 describe('a primary whose monotonic and wall clocks both paused', () => {
-  it('drops its read lease when a message shows that a peer clock advanced further', () => {
+  it('drops its read lease when the timestamp of a peer’s message reveals the pause', () => {
     expect(hasLeaseAfter(100, 100 + leaseMs)).toBe(false);
     expect(hasLeaseAfter(100, 100 + readLeaseMarginMs)).toBe(false);
   });
@@ -65,7 +65,7 @@ describe('a primary whose monotonic and wall clocks both paused', () => {
     expect(a.replica.leader?.peers.get('b')?.leaseUntil).toBe(-Infinity);
   });
 
-  it('drops the read lease granted by a follower that disconnects', () => {
+  it('discards the read lease granted by a follower as soon as that follower disconnects', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs });

@@ -21,8 +21,8 @@ function syncTo(a: ScriptedWorker): void {
   a.from('b', { type: 'sync', partition: 0, ...positions, entries, last: true, epochStarts });
 }
 
-describe('a commit position from a new epoch', () => {
-  it('applies no entries until the log sync is durable, then applies all of them', () => {
+describe('a follower that receives a commit position from the leader of a new epoch', () => {
+  it('applies the newly committed entries only after its log has been durably reconciled with the leader’s', () => {
     const a = backup();
     a.settle();
     syncTo(a);
@@ -41,7 +41,7 @@ describe('a commit position from a new epoch', () => {
     ]);
   });
 
-  it('does not commit entries of the old log when the sync fails on a full disk', () => {
+  it('does not commit its old, divergent entries if reconciling its log fails on a full disk', () => {
     const a = backup();
     a.settle();
     syncTo(a);
@@ -55,7 +55,7 @@ describe('a commit position from a new epoch', () => {
   });
 });
 
-it('a primary still waits for a quorum after it has seen a commit position whose entries every replica has lost', () => {
+it('a new primary still waits for a quorum for new writes if it earlier saw a commit position beyond the end of every log', () => {
   const a = backup();
   a.settle();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
@@ -69,7 +69,7 @@ it('a primary still waits for a quorum after it has seen a commit position whose
   expect(outcome).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 4 } }]);
 });
 
-it('a follower applies no uncommitted entry after it has seen a commit position whose entries every replica has lost', () => {
+it('a follower does not apply uncommitted entries of a new epoch because of a higher commit position from an earlier epoch', () => {
   const a = backup();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 4, commitSeq: 3 }));

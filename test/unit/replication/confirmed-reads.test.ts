@@ -28,7 +28,7 @@ describe('a primary that confirms each read with a quorum', () => {
     expect(a.worker.stats).toMatchObject({ readsByLease: 0, readsByRound: 3 });
   });
 
-  it('also gets a quorum’s confirmation for writes that append no log entry', () => {
+  it('also waits for a quorum before responding to a write that changes nothing, such as deleting a missing key', () => {
     const a = leased('quorum');
     const outcomes = a.remove('never there');
     expect(outcomes).toEqual([]);

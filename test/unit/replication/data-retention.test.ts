@@ -40,7 +40,7 @@ describe('a replica that is removed from the ring configuration', () => {
     }
   });
 
-  it('is retained if the primary lacks committed entries, as after a confirmed data loss', () => {
+  it('is not deleted if it has committed entries that the primary lacks', () => {
     const a = leftOut();
     const order = { type: 'remove', storeId: 'store-a', runId: 'run', items: [{ partition: 0, epoch: 2 }] };
     a.worker.controllerRequest('c', order as ControlRequestOf<'remove'>);
@@ -68,7 +68,7 @@ describe('a replica that is removed from the ring configuration', () => {
     expect(a.dropped).toEqual(dropped);
   });
 
-  it('has its log compared with the primary’s log', () => {
+  it('learns from the primary up to which position their logs match', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
     a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });
@@ -83,13 +83,13 @@ describe('a replica that is removed from the ring configuration', () => {
     expect(request(1, 5, [1])).toEqual([]);
   });
 
-  it('is deleted immediately when delete-needs-command is disabled', () => {
+  it('is wrongly deleted without a controller command when the safety rule delete-needs-command is disabled', () => {
     disableRule('delete-needs-command');
     expect(leftOut().dropped).toEqual([0]);
   });
 });
 
-describe('entries that are known to be committed', () => {
+describe('a follower that has committed entries that the new leader lacks', () => {
   /** Syncs a follower with the leader of epoch 2, which has only the first of its three entries. */
   function cut(commitSeq: number): ScriptedWorker {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
@@ -102,12 +102,12 @@ describe('entries that are known to be committed', () => {
     return a;
   }
 
-  it('are kept, and the replica does not vote, when the leader has lost them', () => {
+  it('keeps those entries and does not join the new epoch', () => {
     expect(cut(3).replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
     expect(cut(1).replica.log).toMatchObject({ syncedEpoch: 2, lastSeq: 1 });
   });
 
-  it('are not replaced by a snapshot transfer', () => {
+  it('does not accept a snapshot that would replace those entries', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.from('b', a.appendMessage({ epoch: 2, previousSeq: 9, commitSeq: 9 }));
     a.settle();
@@ -117,7 +117,7 @@ describe('entries that are known to be committed', () => {
     expect(a.replica.log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
   });
 
-  it('are truncated when committed-never-truncated is disabled', () => {
+  it('wrongly truncates those entries when the safety rule committed-never-truncated is disabled', () => {
     disableRule('committed-never-truncated');
     expect(cut(3).replica.log).toMatchObject({ syncedEpoch: 2, lastSeq: 1 });
   });

@@ -34,7 +34,7 @@ function outcomeOf(a: ScriptedWorker, key: string): string | undefined {
 }
 
 describe('a primary that is low on disk space', () => {
-  it('rejects writes while free space is below the reserve, but still persists epoch promises', () => {
+  it('rejects writes while free space is below the reserve, but still persists a new epoch during a failover', () => {
     const a = serving();
     measure(a, reserve);
     expect(outcomeOf(a, 'before')).toBeUndefined();
@@ -88,7 +88,7 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     expect(outcomeOf(a, 'after')).toBeUndefined();
   });
 
-  it('counts free pages in the log file and the table file separately', () => {
+  it('needs free pages in the log file to accept deletes, and also in the table file to accept new keys', () => {
     const a = holdingOld();
     const freeBytes = 0.4 * reserve;
     measure(a, freeBytes);
@@ -103,7 +103,7 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     expect(outcomeOf(a, 'new')).toBeUndefined();
   });
 
-  it('accepts new keys again after the table had grown up to the reserve', () => {
+  it('accepts new keys again if the table file has enough free pages, even though disk space is still below the reserve', () => {
     const a = holdingOld();
     measure(a, reserve - 1);
     expect(outcomeOf(a, 'new')).toBe('full');
@@ -111,13 +111,13 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     expect(outcomeOf(a, 'new')).toBeUndefined();
   });
 
-  it('requires some free disk space regardless of free pages inside the files', () => {
+  it('rejects even deletes when almost no disk space is left, regardless of free pages inside the database files', () => {
     const a = holdingOld();
     measure(a, 0.2 * reserve, { emptyInLogBytes: 9 * reserve, emptyInTableBytes: 9 * reserve });
     expect(a.remove('old')).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
   });
 
-  it('counts entries that are not yet applied as used space', () => {
+  it('counts log entries that are not yet applied to the table as used space', () => {
     const a = new ScriptedWorker({}, { applyDelayMs: 60_000 });
     a.serve(2);
     for (let index = 0; index < 100; index += 1) a.write(`key ${index}`);
@@ -126,14 +126,14 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
   });
 });
 
-describe('deletes while new keys are rejected', () => {
+describe('deletes while the followers are low on disk space', () => {
   const deletionOf = (a: ScriptedWorker) => {
     const outcomes = a.remove('old');
     a.settle();
     return outcomes;
   };
 
-  it('are also replicated to followers that are low on space and were skipped for earlier writes', () => {
+  it('are replicated to those followers, together with the earlier entries that were withheld from them', () => {
     const a = holdingOld();
     a.sent.length = 0;
     a.from('b', { type: 'disk', full: true });
@@ -146,7 +146,7 @@ describe('deletes while new keys are rejected', () => {
     expect([entriesTo('b'), entriesTo('c')]).toEqual([2, 1]);
   });
 
-  it('are replicated to a follower that is low on space when the other is down', () => {
+  it('are replicated to a follower with a full disk if the other follower is down', () => {
     const a = holdingOld();
     a.from('b', { type: 'disk', full: true });
     a.worker.peerDisconnected('c');
@@ -156,7 +156,7 @@ describe('deletes while new keys are rejected', () => {
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(1);
   });
 
-  it('are rejected while too few followers have accepted the previous delete', () => {
+  it('are rejected until a quorum has stored the previous delete', () => {
     const a = holdingOld();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
     expect(deletionOf(a)).toEqual([]);
@@ -167,7 +167,7 @@ describe('deletes while new keys are rejected', () => {
     expect(deletionOf(a)).toEqual([]);
   });
 
-  it('are accepted when followers rejected only entries that they already have', () => {
+  it('are accepted if the followers have all entries, even if they recently rejected a message', () => {
     const a = holdingOld();
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
     for (const peer of ['b', 'c']) {
@@ -269,7 +269,7 @@ describe('a primary with a follower that rejects entries', () => {
     a.settle();
   }
 
-  it('pauses replication to that follower, then resends from the follower’s last entry at the next heartbeat', () => {
+  it('pauses replication to that follower, and resends the missing entries with the next heartbeat', () => {
     const a = serving();
     write(a, 1);
     const [{ previousSeq, round } = { previousSeq: NaN, round: NaN }] = entriesTo(a, 'b');
@@ -342,7 +342,7 @@ describe('a follower that is the only replica with a full disk', () => {
   });
 });
 
-describe('a write that the followers with free space do not acknowledge', () => {
+describe('a write that does not reach a quorum among the followers that have free disk space', () => {
   it('is also sent to followers that are low on space after a short delay', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });

@@ -20,11 +20,11 @@ it.each([
   ['the receiver has more entries in the common epoch', log({ 1: 1 }, 7), 4],
   ['the logs are identical', leader, 8],
   ['the logs have no common epoch', log({ 2: 1 }, 4), null],
-])('finds the divergence point when %s', (_title, receiver, shared) => {
+])('log reconciliation finds the last common position when %s', (_title, receiver, shared) => {
   expect(findLastCommonPosition(leader, receiver)).toBe(shared);
 });
 
-it('a follower keeps entries that the leader never had when the safety rule divergence-two-sided is disabled', () => {
+it('log reconciliation wrongly keeps follower entries that the leader never had when the safety rule divergence-two-sided is disabled', () => {
   disableRule('divergence-two-sided');
   expect(findLastCommonPosition(leader, log({ 1: 1, 2: 3 }, 6))).toBe(4);
 });

@@ -7,7 +7,7 @@ import { ScriptedWorker } from './harness.js';
 
 const emptied = { syncedEpoch: 0, epochStarts: [], lostLog: true };
 
-it('a replica whose corrupt log was cleared requests a snapshot transfer, because its log no longer covers its rows', () => {
+it('a replica whose corrupt log was cleared reports an empty log to the leader, so that it receives a snapshot', () => {
   const a = new ScriptedWorker(emptied);
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 3, commitSeq: 3 }));
   a.settle();

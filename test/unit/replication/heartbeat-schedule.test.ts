@@ -52,7 +52,7 @@ describe('heartbeats of an idle worker', () => {
     expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatIntervalMs);
   });
 
-  it('resend the local store report when the controller asks for a full report, because the first may have been lost', () => {
+  it('include the state of the local store again when the controller requests a full report', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', formatBootId('run', '', []));
     a.pass(4 * heartbeatIntervalMs);
@@ -88,7 +88,7 @@ describe('heartbeats of an idle worker', () => {
 it.each([
   ['on each change', 'run.orders.cfg', [[], ['certificate'], []]],
   ['never to a controller that cannot decode the report', 'run', []],
-])('rejected configuration is reported %s', (_title, runId, reports) => {
+])('a worker reports an invalid certificate to the controller %s', (_title, runId, reports) => {
   const a = new ScriptedWorker();
   a.worker.controllerConnected('controller', runId);
   a.rejectedConfiguration.push('certificate');

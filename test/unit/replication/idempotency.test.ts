@@ -113,7 +113,7 @@ describe('idempotency on a primary during a rolling upgrade', () => {
     expect(primary.lastRecord).toMatchObject(unscoped);
   });
 
-  it('replays records that are not scoped to a key, and writes key-scoped records once every worker is upgraded', () => {
+  it('still deduplicates retries recorded in the old format, and uses the per-key format once all workers are upgraded', () => {
     const primary = new Primary();
     primary.connect('c', 'previous');
     primary.submit(operation);
@@ -122,7 +122,7 @@ describe('idempotency on a primary during a rolling upgrade', () => {
     expect(primary.submit(operation, ...later)).toEqual(['replayed', 'applied', 'applied']);
   });
 
-  it('prefers a record that is scoped to the key over an unscoped record of another key', () => {
+  it('deduplicates a retry by its per-key record even if an old-format record of another key has the same idempotency key', () => {
     const primary = new Primary();
     primary.submit(operation);
     primary.connect('c', 'previous');

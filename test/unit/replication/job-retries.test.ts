@@ -71,7 +71,7 @@ function deadLetter(queue: Queue): string {
 }
 
 describe('the delivery attempt count of a job', () => {
-  it('includes releases, delayed releases and expired claims, even after a change of primary', () => {
+  it('increases each time the job is released or its claim expires, and survives a change of primary', () => {
     const queue = new Queue();
     const job = queue.append();
     const failures = [
@@ -91,7 +91,7 @@ describe('the delivery attempt count of a job', () => {
     expect([queue.claim(), queue.attempt]).toEqual([job, 4]);
   });
 
-  it('survives a renewal of the claim, together with the retry policy', () => {
+  it('is preserved, along with the retry policy, when the consumer renews its claim', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim(1_000, { maxAttempts: 1 });
@@ -100,7 +100,7 @@ describe('the delivery attempt count of a job', () => {
     expect(storedKeys(queue)).toHaveLength(1);
   });
 
-  it('does not count a canceled delivery, even the last one', () => {
+  it('does not increase when the consumer cancels a delivery, even on the last allowed attempt', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim(1_000, { maxAttempts: 1 });
@@ -117,7 +117,7 @@ describe('the delivery attempt count of a job', () => {
     expect([queue.claim(), queue.attempt]).toEqual([`${name}own`, 1]);
   });
 
-  it('leaves no internal key behind when an available job is deleted', () => {
+  it('is eventually removed from storage after an unclaimed job is deleted', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim();
@@ -131,7 +131,7 @@ describe('the delivery attempt count of a job', () => {
     expect(storedKeys(queue)).toEqual([]);
   });
 
-  it('is kept by a restore, which gives all versions a new epoch', () => {
+  it('is preserved by a restore from a backup', () => {
     const queue = new Queue();
     const job = Buffer.from(queue.append());
     queue.claim(1_000, { maxAttempts: 7 });
@@ -159,7 +159,7 @@ describe('the retry backoff of a job', () => {
     expect(delays).toEqual([300, 600, 1_200, 1_500]);
   });
 
-  it('is finite for any attempt number, and uses the default policy if the stored one is malformed', () => {
+  it('never exceeds its maximum for any attempt number, and falls back to the default policy if the stored one is malformed', () => {
     expect(backoffMs({ ...defaultRetryPolicy, retryAfterMs: 0 }, 5_000)).toBe(0);
     expect(backoffMs(defaultRetryPolicy, 5_000)).toBe(900_000);
     expect(decodeRetryPolicy(flag)).toEqual(defaultRetryPolicy);
@@ -167,7 +167,7 @@ describe('the retry backoff of a job', () => {
 });
 
 describe('enqueueing a job', () => {
-  it('can delay a job, which then cannot be renewed and keeps its position in the queue', () => {
+  it('with a delay withholds the job until the delay ends, and then delivers it in its original queue position', () => {
     const queue = new Queue();
     const delayed = queue.jobIn(queue.do({ type: 'append', by: 1_000 })) ?? '';
     const at = queue.dueAt();
@@ -179,7 +179,7 @@ describe('enqueueing a job', () => {
     expect([queue.claim(), queue.attempt, queue.claim()]).toEqual([delayed, 1, third]);
   });
 
-  it('keeps the order of several jobs in one transaction, and of later ones', () => {
+  it('preserves FIFO order for several jobs in one transaction and for jobs enqueued afterwards', () => {
     const queue = new Queue();
     const { rows } = resultOf(queue.transact(Array.from({ length: 40 }, () => operation('append', name))));
     const jobs = [...rows.map(({ key }) => textOf(key)), queue.append()];
@@ -217,7 +217,7 @@ describe('the dead-letter queue', () => {
     },
   );
 
-  it('is skipped by a queue whose prefix contains it, and can itself be consumed as a queue', () => {
+  it('is not delivered to consumers of a prefix that contains it, but can be consumed under its own prefix', () => {
     const queue = new Queue();
     queue.append();
     const dead = deadLetter(queue);
@@ -225,7 +225,7 @@ describe('the dead-letter queue', () => {
     expect([claimFrom('{jobs}'), claimFrom(`${name}~dead/`)]).toEqual([undefined, dead]);
   });
 
-  it('does not hide a job that sorts behind many dead letters', () => {
+  it('does not block the delivery of a job whose key sorts after hundreds of dead-lettered jobs', () => {
     const queue = new Queue();
     queue.transact(Array.from({ length: 600 }, (_, at) => operation('put', `${name}~dead/${at}~1-1`)));
     queue.put(`${name}é`);
@@ -234,7 +234,7 @@ describe('the dead-letter queue', () => {
     expect(queue.claim()).toBe(`${name}é`);
   });
 
-  it('keeps both jobs if a key is reused, and redrives only to a key that is free', () => {
+  it('keeps two failed jobs that had the same key, and redrives one only if its original key is unused', () => {
     const queue = new Queue();
     const job = `${name}own`;
     const dead = [1, 2].map(() => {
@@ -265,7 +265,7 @@ describe('the dead-letter queue', () => {
     expect(leftMs(job)).toBe(inDeadLetters);
   });
 
-  it('does not take a job that is a dependent key, which stays in its queue with the maximum backoff', () => {
+  it('does not accept a job that has an owner key; that job stays in its queue with the maximum backoff', () => {
     const queue = new Queue();
     const job = `${name}own`;
     queue.put('{jobs}:owner');

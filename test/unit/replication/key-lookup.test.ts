@@ -14,7 +14,7 @@ it.each<[TransactionOperation['type'], number]>([
   ['close', 0],
   ['release', 100],
   ['increment', 100],
-])('keeps the version for %s, and %d bytes of the value', (type, bytes) => {
+])('the key lookup for a %s operation keeps the version and %d bytes of the value', (type, bytes) => {
   const stored = new KeyLookup({ get: () => row } as never, { context: {} } as never, () => undefined);
   const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
   const rows = stored.transactionRows(

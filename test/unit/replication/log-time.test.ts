@@ -27,7 +27,7 @@ describe('the clock that timestamps log entries', () => {
     expect(timeOfWrite(worker)).toBe(first + 2_000);
   });
 
-  it('continues from the latest entry, measured from when the follower received it', () => {
+  it('continues after a failover from the last entry’s timestamp plus the time since that entry was received', () => {
     const worker = new ScriptedWorker();
     worker.pass(60_000);
     worker.from(
@@ -40,7 +40,7 @@ describe('the clock that timestamps log entries', () => {
     expect(timeOfWrite(worker)).toBe(entryTime + 3_000);
   });
 
-  it('continues from the latest entry, measured from startup after a restart', () => {
+  it('continues after a restart from the last entry’s timestamp plus the time since startup', () => {
     const tail = [entry(1, 1), entry(1, 2)];
     const worker = new ScriptedWorker({ lastSeq: 2, tail });
     worker.pass(5_000);
@@ -56,7 +56,7 @@ describe('the clock that timestamps log entries', () => {
     expect(timeOfWrite(worker)).toBe(8_000);
   });
 
-  it('does not advance by the delay of a late timer tick', () => {
+  it('does not jump forward when the process was paused for a long time', () => {
     const worker = new ScriptedWorker();
     worker.serve(2);
     const first = timeOfWrite(worker);

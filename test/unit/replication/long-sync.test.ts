@@ -15,8 +15,8 @@ function leading(): ScriptedWorker {
   return a;
 }
 
-describe('a replica that needs more entries than fit in one sync message', () => {
-  it('receives them all after a snapshot transfer, as a second snapshot would be no newer', () => {
+describe('a follower that is too far behind to catch up with one message', () => {
+  it('receives the remaining entries in several messages if it already has the latest snapshot', () => {
     const a = leading();
     a.from('b', a.reportMessage(2, { staged: { number: 1, atSeq: 10 } }));
     const parts = a.take('b', 'sync');
@@ -33,7 +33,7 @@ describe('a replica that needs more entries than fit in one sync message', () =>
     expect(a.copiesOpened).toBe(0);
   });
 
-  it('receives a snapshot first if the table of the leader is ahead of its log', () => {
+  it('receives a snapshot first if the leader has applied entries that the follower lacks', () => {
     const a = leading();
     a.from('b', a.reportMessage(2, { epochStarts: [{ epoch: 1, firstSeq: 1 }], lastSeq: 5 }));
     a.settle();

@@ -26,7 +26,7 @@ describe('a follower that lost entries it acknowledged in the current epoch', ()
     expect(progress).toMatchObject({ synced: true, matchSeq: 3, state: 'inSync' });
   });
 
-  it('is not suspected of data loss when it afterwards requests the following entries', () => {
+  it('is considered in sync again once it has recovered those entries, even if it then reports a gap after them', () => {
     const a = written(3);
     a.from('b', a.reportMessage(2, {}), a.ackMessage(2, 3));
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
@@ -36,7 +36,7 @@ describe('a follower that lost entries it acknowledged in the current epoch', ()
   });
 });
 
-describe('a follower that rejects entries because it has fewer than it acknowledged', () => {
+describe('a follower whose log is shorter than the position that it has acknowledged', () => {
   const rejection = {
     type: 'refusal',
     partition: 0,
@@ -47,13 +47,13 @@ describe('a follower that rejects entries because it has fewer than it acknowled
     lastSeq: 1,
   } as const;
 
-  it('is notified that its disk lost entries if it is a voter', () => {
+  it('is notified by the primary that its disk lost entries, if it is a voter', () => {
     const a = written(3);
     a.from('b', rejection);
     expect(a.take('b', 'lostEntries')).toHaveLength(1);
   });
 
-  it('is sent the entries again if it is a learner, whose replica may have been deleted meanwhile', () => {
+  it('is simply sent the entries again if it is a learner, because its replica may have been deleted and recreated', () => {
     const a = written(3);
     a.publish({
       epoch: 2,
@@ -95,8 +95,8 @@ function leaveBehind(a: ScriptedWorker): void {
   }
 }
 
-describe('heartbeats to the controller', () => {
-  it('report once when an unresponsive follower falls far behind, and once when it catches up', () => {
+describe('a primary’s heartbeats to the controller', () => {
+  it('report a follower as out of sync once when it falls far behind, and as in sync once when it catches up', () => {
     const a = reporting();
     leaveBehind(a);
     a.pass(2 * defaultLimits.heartbeatIntervalMs);
@@ -109,7 +109,7 @@ describe('heartbeats to the controller', () => {
     expect(reported(a)).toEqual([true]);
   });
 
-  it('report a follower as in sync again after a reported disconnect that was shorter than a timer tick', () => {
+  it('report a follower as in sync again after a very brief disconnect', () => {
     const a = reporting();
     const b = { id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' };
     a.worker.peerDisconnected('b');

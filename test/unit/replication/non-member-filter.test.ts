@@ -40,7 +40,7 @@ describe('a worker that is not a member of the ring configuration', () => {
     ['a higher epoch', (a) => a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 })],
   ];
 
-  it.each(orders)('does not disturb the primary by reporting %s', (_title, wordOf) => {
+  it.each(orders)('cannot disturb the primary by sending %s', (_title, wordOf) => {
     const { a, ring } = settled();
     a.from('x', wordOf(a, ring), wordOf(a, ring));
     a.settle();
@@ -50,7 +50,7 @@ describe('a worker that is not a member of the ring configuration', () => {
     expect(a.worker.stats.nonMemberRejections).toBe(2);
   });
 
-  it('is trusted once it is added to the ring', () => {
+  it('has its messages accepted once it is added to the ring configuration', () => {
     const { a, ring } = settled();
     const place = { host: 'x', peerPort: 1, clientPort: 2, zone: '', state: 'active' } as const;
     a.from('b', changed(ring, { members: { ...ring.members, x: place } }));
@@ -58,7 +58,7 @@ describe('a worker that is not a member of the ring configuration', () => {
     expect(a.worker.ring()?.version).toBe(ring.version + 20);
   });
 
-  it('is sent the ring configuration, and may supply the initial one to a worker that has none', () => {
+  it('can still request the ring configuration, and can send one to a worker that has none yet', () => {
     const { a, ring } = settled();
     a.from('x', { type: 'ringVersion', version: 0 });
     expect(a.take('x', 'ring')).toHaveLength(1);
@@ -69,10 +69,10 @@ describe('a worker that is not a member of the ring configuration', () => {
   });
 });
 
-describe('an out-of-range epoch', () => {
+describe('a worker that receives an implausibly high epoch or boot count', () => {
   const impossible = Number.MAX_SAFE_INTEGER;
 
-  it('is rejected in a fence request, with the reason reported to the controller', () => {
+  it('rejects the controller’s request to fence the partition with that epoch, and reports the reason', () => {
     const { a } = settled();
     const head = { type: 'fence', requestId: 7, ringVersion: impossible } as const;
     a.worker.controllerRequest('controller', { ...head, epoch: impossible, partitions: [0] });
@@ -85,7 +85,7 @@ describe('an out-of-range epoch', () => {
     expect([a.replica.promisedEpoch, a.worker.stats.outOfRangeEpochs]).toEqual([2, 1]);
   });
 
-  it('is rejected in a message from a leader and in a ring configuration', () => {
+  it('ignores a replication message or a ring configuration with that epoch', () => {
     const { a, ring } = settled();
     a.from('b', a.appendMessage({ epoch: impossible, previousSeq: 0, commitSeq: 0 }));
     a.from('b', changed(ring, { epochCounter: impossible }));
@@ -96,7 +96,7 @@ describe('an out-of-range epoch', () => {
     expect(a.worker.stats.outOfRangeEpochs).toBe(3);
   });
 
-  it('is handled like an out-of-range boot count, for which the peer is ignored', () => {
+  it('ignores messages from a peer with that boot count', () => {
     const { a } = settled();
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: impossible, runId: 'run' });
     a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
@@ -106,7 +106,7 @@ describe('an out-of-range epoch', () => {
     expect(a.replica.promisedEpoch).toBe(3);
   });
 
-  it('is accepted once a ring configuration from the controller includes it, regardless of the local clock', () => {
+  it('accepts the epoch once the controller sends a ring configuration that contains it, even if the local clock is behind', () => {
     const { a, ring } = settled();
     // The local clock shows February 2026, while the rest of the cluster is in December.
     a.suspendedMs = Date.UTC(2026, 1, 1) - 1_700_000_000_000;

@@ -63,7 +63,7 @@ it('the partition log reverts to its durable state if a log sync fails', () => {
   expect(log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
 });
 
-it('the partition log keeps entries that were persisted after a failed sync', () => {
+it('the partition log keeps all durable entries when it is reset after a failed sync with the leader', () => {
   const log = logWith(3);
   log.markDurable(3);
   log.sync(sync(3, [], { number: 7, atSeq: 3 }));
@@ -74,7 +74,7 @@ it('the partition log keeps entries that were persisted after a failed sync', ()
   expect(log.lastSeq).toBe(4);
 });
 
-it('the partition log keeps applied entries in memory while a sync can still fail', () => {
+it('the partition log keeps applied entries in memory until a sync with the leader is durable', () => {
   const log = logWith(3);
   applyAll(log, 2);
   const command = sync(3, []);

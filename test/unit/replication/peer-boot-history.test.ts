@@ -7,8 +7,8 @@ function run(storeId: string, bootCount: number) {
   return { id: 'b', storeId, bootCount, runId: `${storeId} ${bootCount}` };
 }
 
-describe('a worker that reconnects with an earlier local store', () => {
-  it('is told the latest boot in which that store voted, even if the worker has used another store in between', () => {
+describe('a worker that reconnects to a peer with a local store that it used earlier', () => {
+  it('receives the highest boot count that the peer has seen for that store, so that it can detect a rolled-back disk', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('store-b', 5));
@@ -20,7 +20,7 @@ describe('a worker that reconnects with an earlier local store', () => {
     expect(a.take('b', 'remembered')).toEqual([remembered]);
   });
 
-  it('is trusted if its boot is newer than every known boot of that store', () => {
+  it('counts toward the quorum if its boot count is higher than any that the peer has seen for that store', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('fresh', 9));
@@ -33,8 +33,8 @@ describe('a worker that reconnects with an earlier local store', () => {
   });
 });
 
-describe('acknowledged log positions', () => {
-  it('are tracked separately for each local store of a worker', () => {
+describe('the log positions that a follower has acknowledged', () => {
+  it('are tracked separately for each local store, so that a replaced disk does not inherit them', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.write('key');

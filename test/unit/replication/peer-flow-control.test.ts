@@ -48,8 +48,8 @@ describe('a peer with a long send queue', () => {
   });
 });
 
-describe('replicas that wait for send queue capacity', () => {
-  it('are served in FIFO order, ahead of later arrivals', () => {
+describe('flow control for replicas that share a peer connection', () => {
+  it('serves waiting replicas in FIFO order, ahead of later arrivals', () => {
     let queuedBytes = muchBytes;
     const share = new PeerFlowControl(() => queuedBytes);
     const [first, second, third] = [createReplica(1), createReplica(2), createReplica(3)];
@@ -66,14 +66,14 @@ describe('replicas that wait for send queue capacity', () => {
     expect(share.take(first, 1, 1)).toBe(true);
   });
 
-  it('account for bytes that were already submitted in the same processing step', () => {
+  it('counts bytes that were just granted but are not in the send queue yet', () => {
     const share = new PeerFlowControl(() => 0);
     expect(share.take(createReplica(1), muchBytes, 5)).toBe(true);
     expect(share.take(createReplica(2), 1, 5)).toBe(false);
     expect(share.next(6)?.partition).toBe(2);
   });
 
-  it('give priority to a log sync that has already started', () => {
+  it('gives priority to a log sync that has already started over a new one', () => {
     const share = new PeerFlowControl(() => 5 * 1024 * 1024);
     expect([share.takeSync(1, true, 0), share.takeSync(1, false, 0)]).toEqual([false, true]);
   });

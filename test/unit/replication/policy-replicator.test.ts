@@ -81,8 +81,8 @@ describe('a worker that receives an access policy', () => {
   });
 });
 
-describe('an access policy loaded from disk', () => {
-  it('takes effect once a peer reports no newer version', () => {
+describe('an access policy that a restarted worker loads from its disk', () => {
+  it('takes effect only once a peer confirms that there is no newer version', () => {
     const { a, adopted } = started(copy(5));
     expect(a.take('b', 'accessVersion')).toEqual([{ type: 'accessVersion', version: 5 }]);
     expect(adopted).toEqual([]);
@@ -90,7 +90,7 @@ describe('an access policy loaded from disk', () => {
     expect(adopted).toEqual([5]);
   });
 
-  it('is skipped when a peer has a newer version, which the worker requests', () => {
+  it('is not used if a peer has a newer version, which the worker fetches instead', () => {
     const { a, adopted, fromPeer } = started(copy(5));
     a.take('b', 'accessVersion');
     a.from('b', { type: 'accessVersion', version: 6 });
@@ -99,7 +99,7 @@ describe('an access policy loaded from disk', () => {
     expect(adopted).toEqual([6]);
   });
 
-  it('takes effect when the controller has no newer version', () => {
+  it('takes effect once the controller confirms that there is no newer version', () => {
     const controlled = started(copy(5));
     controlled.fromController(5);
     expect(controlled.adopted).toEqual([5]);

@@ -40,14 +40,14 @@ describe('quarantining a local store', () => {
   const compared = { type: 'compared', ...self, distrustReason: 'its disk is stale' } as const;
   const giveUp = { type: 'quarantine', ...self, reason: 'its disk is stale' } as const;
 
-  it('allows later deletion if other replicas have its data', () => {
+  it('marks it as deletable if it belongs to this cluster and other replicas have its data', () => {
     const a = new ScriptedWorker();
     a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: false, losses: [] });
     a.worker.controllerRequest('c', giveUp);
     expect(a.stops).toEqual([expect.not.stringContaining('(kept)')]);
   });
 
-  it('waits for the controller when the table is corrupt, and reports the corruption meanwhile', () => {
+  it('because of a corrupt table happens only after the worker has reported the corruption and the controller commands it', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
     a.worker.foundCorruption(null);
@@ -59,7 +59,7 @@ describe('quarantining a local store', () => {
     expect(a.stops).toEqual([expect.stringContaining(distrustReason)]);
   });
 
-  it('retains it permanently if it belongs to another cluster', () => {
+  it('marks it as permanently retained if it belongs to another cluster', () => {
     const a = new ScriptedWorker();
     a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: true, losses: [] });
     a.worker.controllerRequest('c', giveUp);
@@ -67,7 +67,7 @@ describe('quarantining a local store', () => {
   });
 });
 
-describe('a local store on a stale disk', () => {
+describe('a local store whose disk was rolled back to an earlier state', () => {
   const own = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', position: 0 };
   const distrusted = () => {
     const a = new ScriptedWorker();
@@ -92,7 +92,7 @@ describe('a local store on a stale disk', () => {
     expect(a.storeReports.at(-1)).toMatchObject({ distrustReason: '', votes: true });
   });
 
-  it('stays ineligible to vote when the controller declares a different boot or local store trusted', () => {
+  it('stays ineligible to vote if the controller’s command to trust it names a different boot or local store', () => {
     const a = distrusted();
     const others = [
       { ...own, runId: 'an earlier run' },

@@ -22,7 +22,7 @@ describe('a job queue', () => {
     expect(queue.claim()).toBe(jobs[2]);
   });
 
-  it('caches no queue state for a request that arrives before the new primary is serving', () => {
+  it('delivers jobs correctly after a failover even if requests arrived before the new primary was ready', () => {
     const queue = new Queue();
     queue.append();
     queue.apply();
@@ -56,7 +56,7 @@ describe('a job queue', () => {
     expect(queue.claim()).toBe(job);
   });
 
-  it('does not report a new version for the release of a job that was overwritten while claimed', () => {
+  it('treats the release of a job as a no-op if the job was overwritten while it was claimed', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim();
@@ -117,7 +117,7 @@ describe('a job queue', () => {
   describe.each([false, true])('with an earlier append: %s', (hasEarlierAppend) => {
     const cases = importedKeys.flatMap((key) => Object.keys(afterImport).map((where) => [key, where]));
 
-    it.each(cases)('appends after the imported job %s %s', (key, where) => {
+    it.each(cases)('enqueues new jobs after the imported job %s %s', (key, where) => {
       const queue = new Queue();
       const jobs = hasEarlierAppend ? [queue.append()] : [];
       queue.put(name + key);

@@ -59,7 +59,7 @@ describe('a follower with unapplied entries', () => {
     expect(a.readHere(key)).toMatchObject(found(3));
   });
 
-  it('reports staleness as the time since it last had all entries known to be committed', () => {
+  it('reports the staleness of a read as the time since it was last caught up with the primary', () => {
     const a = backup(3);
     for (let seq = 3; seq < 30; seq += 1) {
       a.pass(defaultLimits.tickIntervalMs);
@@ -78,8 +78,8 @@ describe('a follower with unapplied entries', () => {
   });
 });
 
-describe('a follower of a leader that the ring configuration has not confirmed', () => {
-  it('becomes increasingly stale, because that leader may lack acknowledged writes', () => {
+describe('a follower of a newly elected leader that is not yet confirmed as primary', () => {
+  it('reports growing staleness for its reads, because that leader may lack acknowledged writes', () => {
     const a = backup(3);
     for (let passed = 0; passed < 1_000; passed += 100) {
       a.pass(100);
@@ -100,7 +100,7 @@ describe('a primary with unapplied entries', () => {
     expect(a.readHere(key)).toMatchObject(found(1, 2));
   });
 
-  it('reports staleness once its leadership has not been confirmed recently', () => {
+  it('reports an eventually consistent read as stale once its read lease has expired', () => {
     const a = new ScriptedWorker({}, longApplyDelay);
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs: defaultLimits.readLeaseDurationMs });

@@ -51,7 +51,7 @@ describe('a learner that is removed during a snapshot transfer', () => {
   });
 });
 
-describe('the log size limit after a worker starts', () => {
+describe('log compaction after a worker starts', () => {
   const found = () => ({ lastSeq: 10, commitSeq: 10, appliedSeq: 9, tail: [entry(1, 10)] });
 
   function trims(logBytes: number): string[] {
@@ -64,11 +64,11 @@ describe('the log size limit after a worker starts', () => {
     return a.waiting().filter((type) => type === 'trim');
   }
 
-  it('compacts an oversized log at the first checkpoint, even if followers lag', () => {
+  it('compacts a log that exceeds the size limit at the first checkpoint, even if followers lag', () => {
     expect(trims(defaultLimits.maxLogBytesPerPartition + 1)).toEqual(['trim']);
   });
 
-  it('retains a log below the limit for lagging followers', () => {
+  it('retains a log that is below the size limit for lagging followers', () => {
     expect(trims(defaultLimits.maxLogBytesPerPartition - 1_000)).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
 describe('an entry that a primary replicates', () => {
-  it('is in the local log first, even if an acknowledgement arrives within the same event loop iteration', () => {
+  it('is never sent to followers before it is in the primary’s own log', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const first = a.write('first');

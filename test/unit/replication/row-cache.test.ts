@@ -35,7 +35,7 @@ describe('a primary', () => {
     expect(a.lookups).toBe(1);
   });
 
-  it('needs no lookup to know that a key it wrote exists, whether applied or not', () => {
+  it('needs no table lookup to know that a key exists if it has just written that key', () => {
     const a = primary();
     const first = a.write('k');
     const second = a.write('k');
@@ -113,7 +113,7 @@ describe('RowCache', () => {
     expect(held.length * 1_000).toBeLessThan(10_000);
   });
 
-  it('returns the latest version of a key even if the older half of the cache has a stale one', () => {
+  it('never returns an outdated version of a key after a newer one was applied, even during eviction', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.read(generation, 'k', row(1_000));
@@ -134,7 +134,7 @@ describe('RowCache', () => {
     expect(known.get(generation, 'k')).toEqual({ version: { epoch: 1, seq: 1 }, row: null });
   });
 
-  it('does not return a row that was cached under another cache generation', () => {
+  it('does not return rows that were cached before the cache generation changed', () => {
     const known = new RowCache(20_000);
     const first = known.newGeneration();
     known.read(first, 'k', row(1));

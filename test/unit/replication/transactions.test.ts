@@ -70,7 +70,7 @@ it('the largest allowed transaction fits in one log entry, even if every key has
   }
 });
 
-it('a transaction is rejected if its reads exceed the response limit by repeating a large value', () => {
+it('a transaction is rejected if reading the same large value repeatedly would exceed the response size limit', () => {
   const stored = new Map([['a', row('x'.repeat(1_000_000))]]);
   const outcomeOf = (count: number) => {
     const reads = Array.from({ length: count }, () => Buffer.from('a'));
@@ -120,28 +120,31 @@ it('key expiration and TTL renewal still work on a full disk', () => {
   }
 });
 
-it.each(['log', 'table'])('limits concurrent transactions that read a large value from the %s', (source) => {
-  const a = new ScriptedWorker();
-  a.serve(2);
-  const commit = () => {
+it.each(['log', 'table'])(
+  'a primary limits concurrent transactions that read a large value from the %s',
+  (source) => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    const commit = () => {
+      a.settle();
+      for (const peer of ['b', 'c']) a.from(peer, a.ackMessage(2, a.replica.log.lastSeq));
+      a.settle();
+    };
+    const isAdmitted = (read: string) => {
+      const operations = [{ ...plain, type: 'put', key: Buffer.from('x') } as const];
+      const reads = Array.from({ length: 8 }, () => Buffer.from(read));
+      const value = encodeTransaction({ conditions: [], operations, reads });
+      const { lastSeq } = a.replica.log;
+      a.worker.write(0, 2, { ...put('x'), type: 'transaction', value }, () => undefined);
+      return a.replica.log.lastSeq > lastSeq;
+    };
+    a.write('large', new Uint8Array(1024 * 1024));
+    commit();
+    if (source === 'table') a.pass(100);
     a.settle();
-    for (const peer of ['b', 'c']) a.from(peer, a.ackMessage(2, a.replica.log.lastSeq));
-    a.settle();
-  };
-  const isAdmitted = (read: string) => {
-    const operations = [{ ...plain, type: 'put', key: Buffer.from('x') } as const];
-    const reads = Array.from({ length: 8 }, () => Buffer.from(read));
-    const value = encodeTransaction({ conditions: [], operations, reads });
-    const { lastSeq } = a.replica.log;
-    a.worker.write(0, 2, { ...put('x'), type: 'transaction', value }, () => undefined);
-    return a.replica.log.lastSeq > lastSeq;
-  };
-  a.write('large', new Uint8Array(1024 * 1024));
-  commit();
-  if (source === 'table') a.pass(100);
-  a.settle();
-  expect(a.replica.log.appliedSeq > 0).toBe(source === 'table');
-  expect(['large', 'large', 'large', 'small'].map(isAdmitted)).toEqual([true, true, false, true]);
-  commit();
-  expect(isAdmitted('large')).toBe(true);
-});
+    expect(a.replica.log.appliedSeq > 0).toBe(source === 'table');
+    expect(['large', 'large', 'large', 'small'].map(isAdmitted)).toEqual([true, true, false, true]);
+    commit();
+    expect(isAdmitted('large')).toBe(true);
+  },
+);

@@ -4,8 +4,8 @@ import { ScriptedWorker } from './harness.js';
 
 const leasesWanted = (a: ScriptedWorker) => a.take('b', 'append').map(({ wantsLease }) => wantsLease);
 
-describe('a leader that the ring configuration has not confirmed', () => {
-  it('requests no read lease, because the next fence would have to wait for it to expire', () => {
+describe('a newly elected leader that is not yet confirmed as primary in the ring configuration', () => {
+  it('requests no read lease, because another failover would have to wait for that lease to expire', () => {
     const a = new ScriptedWorker();
     a.lead(2);
     a.pass(2 * defaultLimits.readLeaseDurationMs);
@@ -15,7 +15,7 @@ describe('a leader that the ring configuration has not confirmed', () => {
     expect(desired).not.toContain(true);
   });
 
-  it('requests a read lease as soon as the ring configuration confirms it', () => {
+  it('requests a read lease as soon as it is confirmed as primary', () => {
     const a = new ScriptedWorker();
     a.lead(2);
     a.settle();

@@ -9,16 +9,19 @@ it.each([
   { count: 1, acks: 1 },
   { count: 3, acks: 2 },
   { count: 5, acks: 3 },
-])('reports $acks acknowledgements if a configuration of $count voters has the write', ({ count, acks }) => {
-  const a = new ScriptedWorker();
-  a.serve(2);
-  const outcomes = a.write('k');
-  a.settle();
-  const newVoters = fiveVoters.slice(0, count);
-  a.lead(3, newVoters);
-  expect(outcomes).toEqual([]);
-  a.publish({ epoch: 3, voters: newVoters });
-  a.pass(defaultLimits.tickIntervalMs);
-  a.settle();
-  expect(outcomes).toMatchObject([{ type: 'applied', version: { epoch: 2 }, acks }]);
-});
+])(
+  'a write that is pending during a reconfiguration reports $acks acknowledgements once $count new voters have it',
+  ({ count, acks }) => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    const outcomes = a.write('k');
+    a.settle();
+    const newVoters = fiveVoters.slice(0, count);
+    a.lead(3, newVoters);
+    expect(outcomes).toEqual([]);
+    a.publish({ epoch: 3, voters: newVoters });
+    a.pass(defaultLimits.tickIntervalMs);
+    a.settle();
+    expect(outcomes).toMatchObject([{ type: 'applied', version: { epoch: 2 }, acks }]);
+  },
+);

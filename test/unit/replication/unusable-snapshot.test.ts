@@ -19,8 +19,8 @@ function offering(): { a: ScriptedWorker; pull: (number: number) => void; report
   return { a, pull, report };
 }
 
-describe('a snapshot transfer whose rows the receiver cannot use', () => {
-  it('is aborted after a few retries, and the next transfer opens a new snapshot', () => {
+describe('a snapshot transfer whose receiver keeps requesting the same chunk', () => {
+  it('is aborted after a few retries, and restarts with a new snapshot', () => {
     const { a, pull, report } = offering();
     let offered = 0;
     for (let round = 0; round < 5; round += 1) {
@@ -42,7 +42,7 @@ describe('a snapshot transfer whose rows the receiver cannot use', () => {
     expect(a.replica.leader?.progress).toBe(progress);
   });
 
-  it('is retried a few times, because a chunk may be lost in transit', () => {
+  it('resends the chunk a few times, because it may have been lost in transit', () => {
     const { a, pull, report } = offering();
     report();
     const offered = a.take('b', 'snapshotOffer').at(-1)?.number ?? 0;

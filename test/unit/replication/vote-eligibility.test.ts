@@ -25,7 +25,7 @@ function votes(a: ScriptedWorker): boolean {
   return a.take('b', 'refusal').length === 0;
 }
 
-describe('without a controller', () => {
+describe('when no controller is available to check a restarted worker for a rolled-back disk', () => {
   function opened(...others: string[]): ScriptedWorker {
     const a = new ScriptedWorker({}, {}, { isCompared: false });
     a.publish({ epoch: 1, voters: voters.filter(({ id }) => id === 'a' || others.includes(id)) });
@@ -37,7 +37,7 @@ describe('without a controller', () => {
     a.from(from, { type: 'compared', storeId: 'store-a', runId: 'run', distrustReason: '', ...change });
   }
 
-  it('a local store votes once all other voters have validated its current boot', () => {
+  it('the worker may vote once all other voters have confirmed that its disk is current', () => {
     const a = opened('b', 'c');
     expect(votes(a)).toBe(false);
     send(a, 'b');
@@ -50,7 +50,7 @@ describe('without a controller', () => {
     expect(votes(a)).toBe(false);
   });
 
-  it('a local store persists its epoch promise but does not respond to the fence request until it is validated', () => {
+  it('the worker does not take part in leader election until its peers have confirmed that its disk is current', () => {
     const a = opened('b', 'c');
     a.pass(defaultLimits.readLeaseDurationMs);
     a.fence(2);
@@ -61,7 +61,7 @@ describe('without a controller', () => {
     expect(a.fenced).toMatchObject([{ epoch: 2, items: [{ promisedEpoch: 2 }] }]);
   });
 
-  it('one peer’s objection to a local store overrides the approvals of all other peers', () => {
+  it('the worker may not vote if any peer reports its disk as stale, even if all others approve', () => {
     const a = opened('b', 'c');
     send(a, 'b');
     send(a, 'c', { distrustReason: 'its disk is stale' });
@@ -69,13 +69,13 @@ describe('without a controller', () => {
     expect(votes(a)).toBe(false);
   });
 
-  it('the local store of a sole voter cannot be validated by peers', () => {
+  it('a worker that is the only voter may not vote, because no peer can check its disk', () => {
     expect(votes(opened())).toBe(false);
   });
 });
 
 describe('a local store that is eligible to vote', () => {
-  it('becomes ineligible when a peer reports having seen a newer boot of the same store', () => {
+  it('loses that eligibility when a peer has seen a later boot of the same store, which indicates a rolled-back disk', () => {
     const a = new ScriptedWorker();
     expect(votes(a)).toBe(true);
     const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run' };
@@ -86,7 +86,7 @@ describe('a local store that is eligible to vote', () => {
   });
 });
 
-describe('the local store of a peer', () => {
+describe('a worker that checks a peer for a rolled-back disk', () => {
   const runs = [{ bootCount: 1, runId, startPosition: 0 }];
   const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs } as const;
   const next = { bootCount: 2, runId: 'run-2', startPosition: 5 };
@@ -97,14 +97,14 @@ describe('the local store of a peer', () => {
     return a.take('b', 'compared').map(({ distrustReason }) => distrustReason);
   }
 
-  it('is validated only by a worker that has seen it before', () => {
+  it('gives a verdict only if it has seen that peer’s local store before', () => {
     const a = new ScriptedWorker();
     expect(answersTo(a, own)).toEqual([]);
     expect(answersTo(a, { ...own, runId: next.runId, runs: [...runs, next] })).toEqual(['']);
     expect(answersTo(a, own)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
-  it('is recorded on the first vote of each boot, so that a stale copy cannot vote later', () => {
+  it('records the peer’s boot count at its first acknowledgment, so that a stale copy of the disk cannot vote later', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     connect(a);
@@ -115,7 +115,7 @@ describe('the local store of a peer', () => {
     expect(a.waiting()).toContain('peerRun');
   });
 
-  it('is suspected of being stale if its next boot starts below a write position that it had reported', () => {
+  it('reports the disk as stale if the peer restarts with a lower write counter than it had reported before', () => {
     const a = new ScriptedWorker();
     answersTo(a, { ...own, position: 6 });
     // An older report that arrives out of order.
@@ -125,7 +125,7 @@ describe('the local store of a peer', () => {
   });
 });
 
-it('a local store persists the deployment ID when it becomes eligible to vote, so that clones are detected', () => {
+it('a local store records its deployment ID when it is first allowed to vote, so that a clone of it can be detected', () => {
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;

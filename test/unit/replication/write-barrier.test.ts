@@ -26,8 +26,8 @@ function pausedPrimary(): ScriptedWorker {
 
 const position = { partition: 0, epoch: 2, seq: 1 };
 
-describe('a primary that takes part in a consistent cut', () => {
-  it('appends no writes until the pause is lifted, then confirms the log position that it reported', () => {
+describe('a primary that pauses writes so that a backup can take a consistent cut', () => {
+  it('appends no writes until the controller ends the pause, and then confirms the log position at which it paused', () => {
     const a = pausedPrimary();
     expect(a.marks).toEqual([
       { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },
@@ -46,7 +46,7 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(pausedPrimary().startRead('before')).toMatchObject([{ type: 'found' }]);
   });
 
-  it('resumes writes after a timeout, and then does not confirm the cut', () => {
+  it('resumes writes after a timeout, and then refuses to confirm its log position', () => {
     const a = pausedPrimary();
     a.write('meanwhile');
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);
@@ -69,7 +69,7 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'it had to let its writes go' });
   });
 
-  it('does not confirm the cut when it could not serve a linearizable read', () => {
+  it('refuses to confirm its log position if it cannot verify with a quorum that it is still the primary', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     request(a, 'hold');
@@ -81,7 +81,7 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: 'too few replicas responded' });
   });
 
-  it('confirms the cut only once the reported position is committed', () => {
+  it('confirms its log position only once that position is committed', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.from('b', { ...a.ackMessage(2, 0), leaseMs });
@@ -96,14 +96,14 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '', positions: [position] });
   });
 
-  it('rejects a second cut while one is in progress', () => {
+  it('rejects a second pause request while one is in progress', () => {
     const a = pausedPrimary();
     request(a, 'hold', 2);
     expect(a.marks.at(-1)).toMatchObject({ requestId: 2, step: 'held' });
     expect(a.marks.at(-1)?.refused).not.toBe('');
   });
 
-  it('confirms the cut without a read lease when cut-needs-lease is disabled', () => {
+  it('wrongly confirms its log position without a read lease when the safety rule cut-needs-lease is disabled', () => {
     disableRule('cut-needs-lease');
     const a = new ScriptedWorker();
     a.serve(2);
@@ -114,7 +114,7 @@ describe('a primary that takes part in a consistent cut', () => {
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '' });
   });
 
-  it('confirms the cut after the pause timed out when cut-needs-write-pause is disabled', () => {
+  it('wrongly confirms its log position after the pause timed out when the safety rule cut-needs-write-pause is disabled', () => {
     disableRule('cut-needs-write-pause');
     const a = pausedPrimary();
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);

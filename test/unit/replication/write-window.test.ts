@@ -29,8 +29,8 @@ function inFlightAt(valuesPerSecond: number): number {
   return inFlight.length;
 }
 
-describe('the in-flight byte limit for large writes', () => {
-  it('converges on the amount that commits within the target latency', () => {
+describe('the adaptive limit on the bytes of large writes in flight', () => {
+  it('converges on the number of bytes that can be committed within the target latency', () => {
     for (const valuesPerSecond of [20, 40, 100]) {
       const inTime = (valuesPerSecond * targetMs) / 1_000;
       const inFlight = inFlightAt(valuesPerSecond);
@@ -39,7 +39,7 @@ describe('the in-flight byte limit for large writes', () => {
     }
   });
 
-  it('always admits one write, regardless of its size and the disk speed', () => {
+  it('admits a write of any size if no other write is in flight', () => {
     expect(inFlightAt(0.5)).toBeGreaterThan(0);
     const window = new WriteWindow(targetMs);
     expect(window.fits(100 * valueBytes)).toBe(true);
@@ -49,7 +49,7 @@ describe('the in-flight byte limit for large writes', () => {
     expect(window.fits(valueBytes)).toBe(true);
   });
 
-  it('shrinks once per group of late commits, and resets after an idle period', () => {
+  it('shrinks only once for a group of slow commits, and resets after an idle period', () => {
     const window = new WriteWindow(targetMs);
     const capacityAt = (now: number) => {
       let count = 0;

@@ -37,7 +37,7 @@ describe('the backup guide', () => {
     ['a block without a language', '```\nsomething else\n```\n'],
     ['an indented block', '1. First:\n\n   ```sh\n   npx kvorum new-command\n   ```\n'],
     ['a variant of a tested command', '```sh\nnpx kvorum undo other --to 1-1\n```\n'],
-  ])('fails when the page gains %s', (_name, block) => {
+  ])('fails its check when it gains %s', (_name, block) => {
     expect(() => classifiedBlocks()).not.toThrow();
     expect(() => classifiedBlocks(`${backupGuideText}\n${block}`)).toThrow('add a line to');
   });

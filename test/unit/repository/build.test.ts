@@ -69,7 +69,7 @@ it('the incremental build transpiles only the changed source file', () => {
   expect(isStale(root)).toBe(false);
 });
 
-it('the incremental build removes stale output after one source file has replaced another', () => {
+it('the incremental build removes the old output file when a source file is renamed', () => {
   renameSync(inRoot('core/ring.ts'), inRoot('core/hash.ts'));
   build();
   expect(existsSync(inRoot('dist/core/ring.js'))).toBe(false);
@@ -79,7 +79,7 @@ it('the incremental build removes stale output after one source file has replace
 it.each([
   ['an output file is deleted', () => rmSync(inRoot('dist/core/hash.js'))],
   ['the compiler options change', () => write('core/tsconfig.json', '{}')],
-])('is stale after %s', (_title, change) => {
+])('the build output is considered stale after %s', (_title, change) => {
   change();
   expect(isStale(root)).toBe(true);
 });

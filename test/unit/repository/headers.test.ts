@@ -31,7 +31,7 @@ describe('the Node.js headers for compiling the native binding', () => {
     expect(await withCompatibleHeaders(undefined, (used) => used)).toBeUndefined();
   });
 
-  it('are patched in a temporary copy to remove the calls that abort the process', async () => {
+  it('are patched in a temporary copy if they are incompatible, leaving the originals unchanged', async () => {
     writeFileSync(path.join(prefix, wrapFile), since);
     const used = await withCompatibleHeaders(prefix, (copy) => {
       expect(readFileSync(path.join(copy ?? '', wrapFile), 'utf8')).toBe(before);

@@ -44,11 +44,11 @@ describe.each([
   'tls',
   'upgrade-and-rollback',
 ])('the examples in %s.md', (name) => {
-  it('match the CRDs and the values schema', () => {
+  it('the examples in the Kubernetes guides match the CRDs and the Helm values schema', () => {
     expect(exampleErrors(guide(name)).flat()).toEqual([]);
   });
 
-  it('are rejected if a field is misspelled', () => {
+  it('the validation of the examples in the Kubernetes guides detects a misspelled field', () => {
     const misspelled = guide(name).replaceAll(/(?<=--set '?)\w+|\b(?:verbs|workers)(?=:)/g, 'typo');
     expect(exampleErrors(misspelled).flat()).not.toEqual([]);
   });

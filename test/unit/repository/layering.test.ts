@@ -25,7 +25,7 @@ function lint(filePath: string, text: string): LintResult['messages'] {
 }
 
 describe('the configured linter', () => {
-  it('rejects packages, Node.js modules, other layers, clocks and randomness in core', () => {
+  it('forbids imports of packages, Node.js modules and other layers in core/, as well as Date.now and Math.random', () => {
     const messages = lint(
       'core/assert.ts',
       [

@@ -70,7 +70,7 @@ it('the release check reports a file with a different version', () => {
 it.each([
   ['patch', `${major}.${minor}.${patch + 1}`],
   ['minor', `${major}.${minor + 1}.0`],
-])('applies a %s changeset to every version and to the changelog', (bump, version) => {
+])('the release script applies a %s changeset to every version and to the changelog', (bump, version) => {
   replaceChangesets({ 'a.md': `---\nkvorum: ${bump}\n---\n\nAdd queues.\n` });
   prepare();
   expect(versionOf(clone)).toBe(version);
@@ -89,7 +89,7 @@ it('the pending changesets of the repository do not raise the major version', ()
 it.each([
   ['a malformed changeset', { 'odd.md': 'Queues.\n' }],
   ['no changeset', {}],
-])('fails and changes nothing with %s', (_title, changesets) => {
+])('the release script fails and changes nothing with %s', (_title, changesets) => {
   replaceChangesets(changesets);
   expect(prepare).toThrow(/changeset/i);
   expect(readFileSync(path.join(clone, 'cli/package.json'))).toEqual(

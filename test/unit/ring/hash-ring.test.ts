@@ -13,7 +13,7 @@ function wholeOrder(preference: WorkerPreference): number[] {
   return order;
 }
 
-describe('the preference list of a partition', () => {
+describe('the order of preferred workers for a partition on the hash ring', () => {
   it.each([1, 2, 15, 16, 17, 64, 65, 300])('lists each of %i workers exactly once', (workers) => {
     const preference = new HashRing(idsOf(workers)).preference(3, partitionCount);
     const order = wholeOrder(preference);
@@ -23,7 +23,7 @@ describe('the preference list of a partition', () => {
     expect(preference.at(workers + 1_000)).toBeUndefined();
   });
 
-  it('does not depend on access order or on interleaved access to another list', () => {
+  it('is the same regardless of the order in which its elements are accessed', () => {
     const ring = new HashRing(idsOf(100));
     const [first, second] = [5, 6].map((partition) => wholeOrder(ring.preference(partition, partitionCount)));
     const [jumping, other] = [5, 6].map((partition) => ring.preference(partition, partitionCount));

@@ -146,7 +146,7 @@ describe('a new replica placement', () => {
   });
 
   it(
-    'leaves no worker far below the mean',
+    'gives every worker at least 70% of the mean number of replicas',
     () => {
       fc.assert(
         fc.property(evenClusters, (cluster) => {

@@ -18,7 +18,7 @@ describe('the replication factor', () => {
     expect(desiredReplicationFactor({ chosen: null, workers, before })).toBe(expected);
   });
 
-  it('is the configured value if there is one', () => {
+  it('equals the explicitly configured value, regardless of the number of workers', () => {
     expect(desiredReplicationFactor({ chosen: 1, workers: 4, before: 3 })).toBe(1);
     expect(desiredReplicationFactor({ chosen: 5, workers: 4, before: 3 })).toBe(5);
   });

@@ -53,12 +53,12 @@ describe('the ring configuration as JSON', () => {
     expect(formatRing(record).split('\n').length).toBeGreaterThan(10);
   });
 
-  it('accepts a worker as a learner while its lost local store is still a voter', () => {
+  it('allows a worker to be a voter with its old local store and a learner with its new one', () => {
     const text = changed((copy) => partitionOf(copy).learners.push({ id: 'b', storeId: 'new' }));
     expect(parseRing(text).partitions[0]?.learners).toContainEqual({ id: 'b', storeId: 'new' });
   });
 
-  it('stores data format 2 as document format 3, as release 0.2.0 does', () => {
+  it('writes formatVersion 3 for data format 2, for compatibility with release 0.2.0', () => {
     expect(JSON.parse(formatRing(record))).toEqual({ ...record, formatVersion: 3 });
   });
 

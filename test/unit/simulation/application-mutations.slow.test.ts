@@ -19,7 +19,7 @@ it.each<[MutationName, RegExp]>([
   ['lock-counts-from-request', /^lock exclusion/],
   ['lock-checks-wall-clock', /^lock exclusion/],
 ])(
-  'detects the mutation %s',
+  'the simulation detects a violation when the safety rule %s is disabled',
   async (rule, checker) => {
     const mutation = { rule, site: null };
     let [seed, found] = [0, ''];

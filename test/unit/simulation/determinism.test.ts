@@ -8,8 +8,8 @@ async function traceOf(seed: number) {
   return { result, lines };
 }
 
-describe('a simulation seed', () => {
-  it('produces the same trace when it runs again after other seeds', async () => {
+describe('a seeded simulation run', () => {
+  it('produces the same trace when it is repeated after runs with other seeds', async () => {
     const seeds = [2, 3];
     const first = [];
     for (const seed of seeds) first.push(await traceOf(seed));
@@ -21,7 +21,7 @@ describe('a simulation seed', () => {
     }
   });
 
-  it('passes without application workloads, and its run restores the global timers, clocks and random sources', async () => {
+  it('restores the global timers, Date.now and Math.random when it ends', async () => {
     const globals = () => [setTimeout, clearTimeout, setImmediate, Date.now, Math.random];
     const before = globals();
     const { failure } = await runSeed({ seed: 3, adapt: faultProfileFor('commit-quorum') });

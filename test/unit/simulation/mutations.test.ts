@@ -22,8 +22,8 @@ class Any {
 
 const mutationNames = [...Object.keys(safetyRules), ...clientMutations];
 
-describe('the mutations that disable safety rules in the simulation', () => {
-  it('are located in compiled files, ignoring comments', () => {
+describe('the mutations that disable safety rules for mutation testing', () => {
+  it('are found by scanning the compiled files for rule checks, ignoring comments', () => {
     const sites = parseSites('core/any.js', text).map(({ rule, name, position }) => [rule, name, position]);
     expect(sites).toEqual([
       ['ack-after-durable', 'core/any first', 'core/any.js:4:12'],
@@ -47,12 +47,12 @@ describe('the mutations that disable safety rules in the simulation', () => {
     expect(new Set(mutations.map(mutationName)).size).toBe(mutations.length);
   });
 
-  it('include exactly one per rule that disables it everywhere', () => {
+  it('include, for each rule, exactly one mutation that disables all of its checks', () => {
     const rules = findMutations().filter(disablesEverywhere);
     expect(rules.map(({ rule }) => rule)).toEqual(mutationNames);
   });
 
-  it('disable a rule only at their own call site', () => {
+  it('can disable a single check of a rule without affecting its other checks', () => {
     // A mutation is identified by its position in the transpiled code, so this runs outside Jest.
     const moduleUrl = (name: string) => JSON.stringify(new URL(name, import.meta.url).href);
     const code = `
@@ -74,7 +74,7 @@ describe('the mutations that disable safety rules in the simulation', () => {
     ]);
   });
 
-  it('are tried with their recorded seed first, and then with every other seed', () => {
+  it('are tested first with the simulation seed recorded for them, and then with all other seeds', () => {
     expect(seedOrder(undefined, 3)).toEqual([1, 2, 3]);
     expect(seedOrder(2, 3)).toEqual([2, 1, 3]);
     expect(seedOrder(70, 2)).toEqual([70, 1, 2]);

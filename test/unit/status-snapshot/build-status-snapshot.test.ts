@@ -39,7 +39,7 @@ function stateOf(snapshot: ControlSnapshot): string {
   return parsePartition(snapshot.partitions[0] ?? '').state;
 }
 
-describe('the status snapshot of a partition', () => {
+describe('the reported status of a partition', () => {
   it('is fully replicated in a healthy cluster', () => {
     const snapshot = seen();
     expect(parsePartition(snapshot.partitions[0] ?? '')).toEqual({
@@ -61,7 +61,7 @@ describe('the status snapshot of a partition', () => {
     expect(snapshot.workers.map(({ state }) => state)).toEqual(['unreachable', 'ready', 'ready', 'ready']);
   });
 
-  it('is not leaderless before a new primary has had time to report that it is serving', () => {
+  it('is not "leaderless" while a new primary has not yet had time to report that it is serving', () => {
     const quiet = (aboutToServe: boolean, isLost = false) =>
       seen((fixture) => {
         fixture.worker('a').replicas.set(0, report(false));
@@ -112,7 +112,7 @@ describe('the status snapshot of a partition', () => {
     });
   });
 
-  it('is flagged with fewer than three replicas, even if that is the configured number', () => {
+  it('warns of a low replication factor below three replicas, even if that number is configured', () => {
     const snapshot = seen((fixture) => {
       fixture.replicationFactor = 2;
       fixture.partition.voters.pop();

@@ -54,7 +54,7 @@ describe('human-readable cluster events', () => {
     expect(timers.count).toBe(0);
   });
 
-  it('aggregate a long operation, omitting details that differ per partition', () => {
+  it('combine the replica rebuilds of many partitions into one event', () => {
     const { timers, reported, counts, events } = started();
     counts.fullyReplicated = 32;
     for (let partition = 0; partition < 8; partition += 1) {
@@ -68,7 +68,7 @@ describe('human-readable cluster events', () => {
     );
   });
 
-  it('report intermediate steps before the recovery', () => {
+  it('report a worker failure, the replacement of its replicas and the recovery in that order', () => {
     const { timers, reported, events } = started();
     events.handle({
       message: '',
@@ -84,7 +84,7 @@ describe('human-readable cluster events', () => {
     ]);
   });
 
-  it('report no unreachable worker before the cluster is bootstrapped, and stop polling while the status is unknown', () => {
+  it('do not report a worker as unreachable before the cluster is bootstrapped', () => {
     const { timers, reported, known, events } = started();
     known.counts = null;
     events.handle({

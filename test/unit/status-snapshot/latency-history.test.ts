@@ -13,7 +13,7 @@ import { ProgressEstimate } from '../../../core/status-snapshot/progress-estimat
 const start = 1_700_000_000_000 - (1_700_000_000_000 % slotMs);
 
 describe('the latency history', () => {
-  it('keeps only recent time slots, and clears a slot before reusing it', () => {
+  it('keeps only a fixed number of recent time intervals, and discards older measurements', () => {
     const history = new LatencyHistory();
     history.acknowledged(start, 1);
     history.acknowledged(start + 1, 1);

@@ -52,7 +52,7 @@ function setUp() {
   return { timers, fixture, log, polls, feed, snapshot };
 }
 
-describe('SnapshotFeed', () => {
+describe('the feed of status snapshots for the status page', () => {
   it('takes snapshots only while it has subscribers', () => {
     const { timers, polls, feed } = setUp();
     timers.advance(60_000);
@@ -102,7 +102,7 @@ describe('SnapshotFeed', () => {
     expect(changes.length).toBeLessThanOrEqual(6);
   });
 
-  it('cannot resume from a snapshot ID that was evicted, comes from another feed, or predates an idle period', () => {
+  it('cannot resume from a snapshot ID that is too old or unknown', () => {
     const { timers, feed, log } = setUp();
     const end = feed.watch(() => undefined);
     const first = feed.latestId;
@@ -121,7 +121,7 @@ describe('SnapshotFeed', () => {
     expect(feed.changesAfter(recent)).toBeNull();
   });
 
-  it('reports the active operator while on standby, and what it waits for while starting', () => {
+  it('names the active operator while this operator is on standby, and the missing prerequisite while it is starting', () => {
     const { timers, polls, feed, snapshot } = setUp();
     polls.blind = true;
     polls.active = 'the other';
@@ -136,7 +136,7 @@ describe('SnapshotFeed', () => {
   });
 });
 
-describe('recent worker activity', () => {
+describe('the write statistics that the status page polls from workers', () => {
   const response = (run: string, slot: number, writes: number) => ({
     worker: 'a',
     bootId: run,
@@ -145,7 +145,7 @@ describe('recent worker activity', () => {
     disk: { usedBytes: 10, freeBytes: 90 },
   });
 
-  it('is summed over workers and their restarts, and retained when a worker disappears', async () => {
+  it('are summed across workers and restarts, and kept when a worker disappears', async () => {
     const timers = new ManualTimers();
     const slot = timeSlotAt(timers.wall());
     const responses = new Map<string, unknown>([
@@ -182,12 +182,12 @@ describe('recent worker activity', () => {
     expect(activities.slots()).toEqual([]);
   });
 
-  it('is accepted from a worker of release 0.2.0', () => {
+  it('are accepted from a worker of release 0.2.0', () => {
     const { bootId, ...others } = response('boot', 7, 1);
     expect(parseActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
   });
 
-  it('is rejected if it is malformed', () => {
+  it('are rejected if they are malformed', () => {
     const good = response('run', 7, 1);
     expect(parseActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
     expect(parseActivity({ ...good, disk: null })).toMatchObject({ disk: null });

@@ -39,7 +39,7 @@ describe('the built-in certificate authority', () => {
     expect(certificate.checkIP(address)).toBe(address);
   });
 
-  it('is valid for ten years, even past 2050, and issues certificates for one year', () => {
+  it('has a ten-year root certificate, which may expire after 2050, and issues one-year certificates', () => {
     const days = (pem: string) => Math.round((Date.parse(new X509Certificate(pem).validTo) - now) / dayMs);
     expect([days(server.cert), days(authority.cert)]).toEqual([365, 3_650]);
     const late = createCa('late', Date.parse('2045-01-01T00:00:00Z'));

@@ -39,15 +39,18 @@ it.each<[string, () => void, string]>([
   ['a truncated certificate', () => install({ ...good, cert: good.cert.slice(0, 200) }), 'cannot be used'],
   ['an empty key', () => install({ ...good, key: '' }), 'cannot be used'],
   ['a deleted file', () => rmSync(directory.files.tlsCert), 'cannot be read'],
-])('keeps the working certificate and reports %s until it is corrected', (_title, damage, problem) => {
-  const { context, expiresAt: endsAt } = certificate;
-  damage();
-  expect(() => certificate.read()).toThrow(CertificateError);
-  expect(certificate.context).toBe(context);
-  expect([certificate.expiresAt, certificate.problem]).toEqual([endsAt, expect.stringContaining(problem)]);
-  install(good);
-  expect([certificate.read(), certificate.problem]).toEqual([false, '']);
-});
+])(
+  'the server keeps its working certificate and reports %s until it is corrected',
+  (_title, damage, problem) => {
+    const { context, expiresAt: endsAt } = certificate;
+    damage();
+    expect(() => certificate.read()).toThrow(CertificateError);
+    expect(certificate.context).toBe(context);
+    expect([certificate.expiresAt, certificate.problem]).toEqual([endsAt, expect.stringContaining(problem)]);
+    install(good);
+    expect([certificate.read(), certificate.problem]).toEqual([false, '']);
+  },
+);
 
 it('the server switches to a not-yet-valid certificate once it becomes valid', () => {
   install(issued(1));

@@ -27,7 +27,7 @@ it.each([
   [['--tls', 'optional', ...files], 'optional'],
   [['--tls', 'none', ...files], 'none'],
   [['--tls', 'none'], 'none'],
-])('%j selects the mode %s', (commandArguments, mode) => {
+])('the TLS options %j select the mode %s', (commandArguments, mode) => {
   expect(read(...commandArguments)).toBe(mode);
 });
 
@@ -35,6 +35,6 @@ it.each([
   [['--tls'], /requires --tls-cert and --tls-key/],
   [files.slice(0, 2), /specified together/],
   [['--tls', 'off'], /must be one of none, optional, required/],
-])('%j is rejected', (commandArguments, reason) => {
+])('the TLS options %j are rejected', (commandArguments, reason) => {
   expect(read(...commandArguments)).toMatch(reason);
 });

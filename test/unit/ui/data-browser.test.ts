@@ -34,7 +34,7 @@ describe('the URL fragment of the data browser', () => {
     );
   });
 
-  it('opens the parent prefix when it contains only a key', () => {
+  it('selects the parent prefix of the key if it specifies a key but no prefix', () => {
     expect(parseRoute('#key=users%2F42%2Fname')).toEqual({
       prefix: 'users/42/',
       after: '',
@@ -61,7 +61,7 @@ it('elideMiddle shortens a long name in the middle, without splitting characters
 });
 
 describe('a value in the data browser', () => {
-  it('in JSON is pretty-printed with only whitespace changed', () => {
+  it('is pretty-printed if it is JSON, with only its whitespace changed', () => {
     const document = '{"id":12345678901234567890,"b":[1.0,{"a":"x,\\"{ y"}],"a":{ },"c":[ ]}';
     expect(prettyPrintJson(document)).toBe(
       [
@@ -91,7 +91,7 @@ describe('a value in the data browser', () => {
     );
   });
 
-  it('is shown in the most informative format first', () => {
+  it('is shown as JSON, text or hex by default, depending on its content', () => {
     const bytesOf = (value: string) => new TextEncoder().encode(value);
     expect(availableFormats(decodeUtf8(bytesOf('hello')))).toEqual(['text', 'hex']);
     expect(availableFormats(decodeUtf8(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);

@@ -25,7 +25,7 @@ describe('a watch cursor', () => {
     );
   });
 
-  it('omits empty partitions when it covers all partitions', () => {
+  it('stays short by omitting partitions that have no entries', () => {
     const start = { epoch: 0, seq: 0 };
     const given = new Map(Array.from({ length: partitionCount }, (_, partition) => [partition, start]));
     given.set(9, { epoch: 493_341_936, seq: 3 });

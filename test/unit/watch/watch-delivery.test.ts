@@ -110,7 +110,7 @@ function countWrongWatchers(steps: readonly Step[]): number {
   return watchers.filter(({ keys }) => byPartition(keys).join() !== byPartition(written).join()).length;
 }
 
-describe('watch fan-out across event loop iterations', () => {
+describe('delivering a change to many watchers over several event loop iterations', () => {
   afterEach(enableAllRules);
 
   const disconnectAfter = (iterations: number): Step[] => [
@@ -120,11 +120,11 @@ describe('watch fan-out across event loop iterations', () => {
   ];
   const wrongByIteration = () => [0, 1, 2, 3, 4].map((count) => countWrongWatchers(disconnectAfter(count)));
 
-  it('delivers a change to watchers that disconnect during its fan-out', () => {
+  it('does not lose the change for a watcher that disconnects and resumes partway through', () => {
     expect(wrongByIteration()).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('loses a change for watchers that disconnect during its fan-out when cursor-after-delivery is disabled', () => {
+  it('wrongly loses the change for a watcher that disconnects when the safety rule cursor-after-delivery is disabled', () => {
     disableRule('cursor-after-delivery');
     expect(Math.max(...wrongByIteration())).toBeGreaterThan(0);
   });

@@ -5,7 +5,7 @@ import { WatchHarness } from './watch-harness.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 
-it('the watch hub notifies each watcher only once that the log was replaced, even if it resubscribes', () => {
+it('the watch hub notifies each watcher only once when the log history is replaced, even if the watcher resubscribes', () => {
   const worker = new WatchHarness();
   let [gone, live] = [0, 0];
   const begin = () => {
@@ -99,19 +99,22 @@ it('the watch hub stops reading the log while a backlog is waiting for delivery'
 it.each([
   [100, 100],
   [1024 * 1024, 2],
-])('with values of %i bytes, notifies %i watchers per event loop iteration', (valueBytes, perTurn) => {
-  const worker = new WatchHarness();
-  let reported = 0;
-  const changes = () => (reported += 1) > 0;
-  const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
-  for (let watchers = 0; watchers < 250; watchers += 1) worker.hub.watch(request, sink).start();
-  worker.turns(5);
-  worker.write('a', valueBytes);
-  for (let turns = 0; reported === 0; turns += 1) {
-    expect(turns).toBeLessThan(10);
-    worker.turns(1);
-  }
-  expect(reported).toBe(perTurn);
-  worker.turns(200);
-  expect(reported).toBe(250);
-});
+])(
+  'with values of %i bytes, the watch hub notifies %i watchers per event loop iteration',
+  (valueBytes, perTurn) => {
+    const worker = new WatchHarness();
+    let reported = 0;
+    const changes = () => (reported += 1) > 0;
+    const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
+    for (let watchers = 0; watchers < 250; watchers += 1) worker.hub.watch(request, sink).start();
+    worker.turns(5);
+    worker.write('a', valueBytes);
+    for (let turns = 0; reported === 0; turns += 1) {
+      expect(turns).toBeLessThan(10);
+      worker.turns(1);
+    }
+    expect(reported).toBe(perTurn);
+    worker.turns(200);
+    expect(reported).toBe(250);
+  },
+);
