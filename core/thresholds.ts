@@ -9,7 +9,9 @@ export const defaultThresholds = Object.freeze({
   watchFanOut: 100,
   /** Log bytes that a watch reads from one partition per request. At least one entry is read. */
   watchReadBytes: 256 * 1024,
-  /** Bytes after which a response to a watch request of another worker takes no further partitions. */
+  /**
+   * Size, in bytes, at which no further partitions are added to a change feed response for another worker.
+   */
   watchResponseBytes: 4 * 1024 * 1024,
   /** Bytes queued for delivery to watchers above which a worker stops reading the logs. */
   watchQueueBytes: 4 * 1024 * 1024,

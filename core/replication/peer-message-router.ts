@@ -118,8 +118,9 @@ export class PeerMessageRouter {
   }
 
   /**
-   * Checks a peer's local store against its last known position and responds with the result. No response is
-   * sent for an unknown local store, because this worker cannot confirm that it is up to date.
+   * Checks a peer's disk for a rollback, by comparing its reported boots with the write position that it last
+   * reported, and responds with the result. No response is sent for an unknown local store, because this
+   * worker cannot confirm that it is up to date.
    */
   private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
     const { peerBoots } = this.context;

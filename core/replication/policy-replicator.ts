@@ -68,7 +68,10 @@ export class PolicyReplicator {
     for (const controller of this.context.controllers.keys()) this.reportToController(controller);
   }
 
-  /** Activates the policy found on disk, once it is known that another process has no newer one. */
+  /**
+   * Activates the access policy that was found on disk at startup. Call this once another process is known to
+   * have no newer version.
+   */
   private compared(): void {
     if (this.isCompared) return;
     this.isCompared = true;

@@ -59,7 +59,7 @@ export interface ReplicaMachineOptions {
    */
   heldAccess?: SerializedPolicy | null;
   rejectedConfiguration?: ReplicaContext['rejectedConfiguration'];
-  /** Returns the durable position of the local store. */
+  /** Returns the write position of the local store, a durable counter that only increases. */
   position?: () => number;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo?: (peer: WorkerId) => number;
@@ -241,7 +241,7 @@ export class ReplicaMachine {
     if (!waiters.includes(run)) waiters.push(run);
   }
 
-  /** Returns the cached state of a key, or undefined if the table must be read. */
+  /** Returns the cached state of an operation's key, or undefined if the table must be read. */
   known(partition: number, operation: Operation, isRead: boolean): CachedRow | undefined {
     const replica = this.context.replicas.get(partition);
     return replica === undefined ? undefined : this.components.reads.known(replica, operation, isRead);

@@ -9,16 +9,19 @@ import { isReplicaIdle, type Replica } from './state/replica.js';
 const reviewTicks = 20;
 
 interface TickScope {
-  /** True if every replica, idle or not, must be reconciled with the ring. */
+  /** True if this tick must reconcile every replica with the ring configuration, even the idle ones. */
   isReview: boolean;
   /** True if idle leaders may have to send heartbeats. */
   renewsLeases: boolean;
-  /** True if the replicas must be scanned at all. */
+  /** True if this tick must iterate over the replicas. False if it can skip them all. */
   isDue: boolean;
 }
 
 export class ReplicaTimers {
-  /** True if an event has occurred since the last tick, or that tick found a replica that is not idle. */
+  /**
+   * True if the next tick may have work: an event has occurred since the last tick, or the last tick found a
+   * replica that is not idle.
+   */
   private isActive = true;
   private ticks = 0;
   private tickedAt = -Infinity;

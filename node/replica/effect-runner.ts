@@ -9,7 +9,7 @@ import type { Effect } from '../../core/replication/state/effect.js';
 import type { WorkerOptions } from '../ports.js';
 
 export interface EffectHandlers {
-  /** Passes the completion of an effect back to the state machine. */
+  /** Runs the completion callback of an asynchronous effect as a step of the state machine. */
   resume: (continuation: () => void) => void;
   /** Runs at the end of the event loop iteration if the state machine requested a flush. */
   flush: () => void;
@@ -28,7 +28,7 @@ export class EffectRunner {
   private running = false;
   private commands: LogCommand[] = [];
   private commandsDone: ((result: LogResult) => void)[] = [];
-  /** Once true, no further effects are executed. */
+  /** True once the worker has stopped. No further effects are executed. */
   ended = false;
 
   constructor(
@@ -37,8 +37,8 @@ export class EffectRunner {
   ) {}
 
   /**
-   * Executes the state machine's side effects in order, and returns true. If it is called re-entrantly, it
-   * only queues them behind the effects in progress and returns false.
+   * Executes the state machine's side effects in order, and returns true. A call from within an effect only
+   * queues the new effects behind the remaining ones, and returns false.
    */
   run(effects: Effect[]): boolean {
     if (this.running) {

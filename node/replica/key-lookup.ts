@@ -110,10 +110,10 @@ export class KeyLookup {
   }
 
   /**
-   * Loads the stored rows that a transaction needs, as a map whose keys are converted with `toKeyString`.
+   * Loads the table rows that a transaction needs, as a map from `toKeyString` of the key to the row.
    *
-   * @returns Null if the transaction is malformed or has keys of other partitions, and `long` if the search
-   *   for an unclaimed job must continue in a later attempt.
+   * @returns Null if the transaction is malformed or has keys of other partitions. `long` if the search for
+   *   an unclaimed job reached its limit, in which case a retry continues it.
    */
   transactionRows(
     partition: number,
@@ -235,8 +235,8 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
 
 const jobsPerRead = 256;
 /**
- * Number of keys to read from the end of a queue to find its last job number. One is not enough, because
- * clients can store other keys under the queue's prefix.
+ * Number of keys to read from the end of a queue to find the sequence number of its last job. One is not
+ * enough, because clients can store other keys under the queue's prefix.
  */
 const tailKeys = 64;
 const claimsPerRead = 1_024;

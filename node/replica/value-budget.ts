@@ -14,8 +14,8 @@ import type { Clock } from '../ports.js';
  */
 const reservedBytesMax = 16 * 1024 * 1024;
 /**
- * Time without a completed transaction after which a partition's reservations stop counting against other
- * partitions, in milliseconds. A partition without a quorum thus cannot block the others.
+ * If no transaction of a partition completes for this many milliseconds, its reservations stop counting
+ * against other partitions. A partition without a quorum thus cannot block the others.
  */
 const stalledMs = 2_000;
 
@@ -33,8 +33,8 @@ export class TransactionMemoryBudget {
   ) {}
 
   /**
-   * Reserves bytes for a transaction until the end of the event loop iteration in which it completes.
-   * Transactions on small values are always admitted.
+   * Reserves memory for the values that a transaction reads. The reservation lasts until the end of the event
+   * loop iteration in which the transaction completes. Transactions on small values are always admitted.
    *
    * @returns The callback to use instead of `done`, or null if the budget is used up.
    */

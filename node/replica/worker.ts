@@ -364,8 +364,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
 const corrupt = notApplied('moved', 'a row of this replica is corrupt');
 const malformed = notApplied('unavailable', 'the transaction is malformed');
 /**
- * Rejection of a job claim whose search for an unclaimed job reached its limit. The search's progress is
- * cached, so a retry continues it.
+ * The outcome of a job claim whose search for an unclaimed job reached its limit of table reads. The progress
+ * of the search is cached, so a retry continues it.
  */
 const longQueue = notApplied(
   'unavailable',

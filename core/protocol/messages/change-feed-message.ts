@@ -18,7 +18,9 @@ export const emptyLogPosition: Version = { epoch: 0, seq: 0 };
 
 /** A request for the committed entries of one partition. */
 export interface ChangeFeedReadRequest {
-  /** Read the entries after this position. Null requests only the current end of the log. */
+  /**
+   * The log position after which entries are read. Null requests no entries, only the current end of the log.
+   */
   after: Version | null;
   bytesMax: number;
 }

@@ -82,8 +82,8 @@ const fence = struct({
 
 /**
  * Commands the worker to lead these partitions in `epoch` and to sync a majority of `voters` with its log.
- * Each item specifies the log state for which the replica was selected, and a replica in a different state
- * rejects it. The leader serves nothing until the ring confirms it.
+ * Each item contains the log state on which the controller based its choice, and a replica whose log has
+ * changed since rejects the item. The leader serves no requests until the ring lists it as primary.
  */
 const lead = struct({
   requestId: positionCodec,
@@ -155,8 +155,9 @@ const remove = struct({
 const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
 
 /**
- * Controller command that makes workers accept the listed boots as the latest state of their local stores,
- * although later ones were seen. Sent after an administrator has confirmed the loss of those later states.
+ * Controller command that makes workers accept the listed boots (process starts) as the latest state of their
+ * local stores, even though they have seen later boots. Sent after an administrator has confirmed that the
+ * later data is lost.
  */
 const trustBoots = struct({
   stores: list(struct({ id: identifierCodec, ...boot, position: positionCodec }), 1_024),
@@ -365,7 +366,10 @@ const configuration = struct({
   rejected: list(stringEnum(configurationKinds), configurationKinds.length),
 });
 
-/** An encoded report from another worker, forwarded unchanged. */
+/**
+ * An encoded report that this worker forwards unchanged, for a worker that the controller cannot reach
+ * directly.
+ */
 const relayed = struct({ worker: identifierCodec, payload: bytes(messageBytesMax) });
 
 /** Codec for worker reports. Message kinds are numbered by position, so add new kinds at the end. */

@@ -48,9 +48,12 @@ export const historyRequestCodec = struct({
   partition: partitionCodec,
   epoch: positionCodec,
   key: keyCodec,
-  /** If set, only this version is returned. */
+  /** If set, only this version of the key is returned. */
   version: optionalVersionCodec,
-  /** Without `version`, the latest changes up to this position are returned. 0 means no upper bound. */
+  /**
+   * Used if `version` is null: the latest versions up to this log position are returned. 0 means no upper
+   * bound.
+   */
   throughSeq: positionCodec,
   limit: u32,
   hasValues: boolean,

@@ -25,7 +25,7 @@ export interface PeerBoot {
 export interface BootRecord {
   bootCount: number;
   runId: string;
-  /** Position of the local store at the start of the boot. See `Log.position`. */
+  /** The write position of the local store when the process started. See `Log.position`. */
   startPosition: number;
 }
 
@@ -74,12 +74,12 @@ export type LogCommand =
    * regardless of the ring. Until the next `sync`, the replica counts as having lost its data.
    */
   | { type: 'loseLog'; partition: number }
-  /** Stores the latest ring, encoded. */
+  /** Stores the latest ring configuration in its binary encoding. */
   | { type: 'ring'; version: number; bytes: Uint8Array }
   | { type: 'peerRun'; run: PeerBoot }
   /** Records the longest read lease duration ever used. */
   | { type: 'lease'; leaseMs: number }
-  /** Records that the controller of this deployment has confirmed the local store. */
+  /** Records that a controller has verified the local store. `home` is the ID of the current deployment. */
   | { type: 'home'; home: string };
 
 /** The result of a log command. `refused` means that a check inside the transaction failed. */
@@ -110,7 +110,10 @@ export interface RecoveredReplica {
    * rebuilt.
    */
   lostLog: boolean;
-  /** If `lostLog` is set, the position that the table still holds, all of which is committed. Otherwise 0. */
+  /**
+   * If `lostLog` is set, the position of the last log entry that was applied to the table, and thus
+   * committed. Otherwise 0.
+   */
   leftSeq: number;
   /** Total size of the entries in the log on disk when it was opened. */
   logBytes: number;

@@ -49,10 +49,14 @@ const append = struct({
   /** The position that precedes the first entry. */
   previousSeq: positionCodec,
   commitSeq: positionCodec,
-  /** All voters and learners have the entries up to this position, so no replica will request them again. */
+  /**
+   * The log position that all voters and learners have reached. No replica will request earlier entries
+   * again.
+   */
   allSeq: positionCodec,
   /**
-   * Request counter of this leader for this partition. The acknowledgement echoes it together with `sentAt`.
+   * The replication round: the number of `append` messages that this leader has sent for this partition. The
+   * acknowledgement echoes it together with `sentAt`.
    */
   round: positionCodec,
   sentAt: timeCodec,
@@ -105,7 +109,10 @@ const report = struct({
   appliedSeq: positionCodec,
   /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
   wantsSnapshot: boolean,
-  /** A snapshot that is durably staged and is waiting for the entries that follow it. */
+  /**
+   * A snapshot that the sender has received completely and stored durably, but not installed yet, because it
+   * needs the log entries that follow it.
+   */
   staged: optional(struct({ number: positionCodec, atSeq: positionCodec })),
 });
 
@@ -350,7 +357,7 @@ export type PeerMessage = Decoded<typeof referenceMessageCodec>;
 export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
 /**
- * Codec for the handshake, the first frame in each direction of a connection. If the two sides are
+ * Codec for the handshake, the first frame in each direction of a peer connection. If the two sides are
  * incompatible, the connection is closed with a reason.
  */
 export const helloCodec = struct({

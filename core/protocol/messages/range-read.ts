@@ -42,8 +42,8 @@ export interface RangeRead {
   bytesMax: number;
   consistency: Consistency;
   /**
-   * The partitions that receive the same read in this event loop iteration. The table reads their keys in one
-   * query.
+   * All partitions on which this same read runs in the current event loop iteration. It lets the table read
+   * their keys in one query.
    */
   together?: readonly number[];
 }
@@ -77,11 +77,13 @@ export type RangeOutcome = ({ type: 'found' } & RangeChunk) | NotApplied;
  * applied yet.
  */
 export interface TableRange extends RangeChunk {
-  /** The result reflects exactly the entries up to this position. */
+  /** The rows reflect exactly the log entries up to this position. */
   appliedSeq: number;
 }
 
-/** Returns the position at which a read resumes after this row, or null if no key can follow it. */
+/**
+ * Returns the range bound at which a listing resumes after this row, or null if no key can follow the row.
+ */
 export function resumePositionAfter({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
   if (isReverse) return key;
   return version === null ? endOfPrefix(key) : positionAfterKey(key);

@@ -3,9 +3,11 @@ import type { PeerBoot, BootRecord } from '../messages/log-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
- * Starts the `doubt` of a store report if the store must be replaced but keeps its vote until the controller
- * revokes it. It is part of the text because a released message cannot gain a field. A controller of release
- * 0.2.0 treats it as any other doubt.
+ * Prefix of the `distrustReason` in a worker's report on its local store. It means that the store must be
+ * replaced, but keeps voting until the controller revokes its vote.
+ *
+ * It is part of the text because a released message cannot gain a field. A controller of release 0.2.0 treats
+ * it like any other reason.
  */
 export const retiringPrefix = 'retiring: ';
 
@@ -17,10 +19,10 @@ export interface LastKnownBoot {
 }
 
 /**
- * Checks whether a disk was rolled back, by comparing its boot history `runs` with the state that it last
- * reported. Returns a description of the mismatch, or '' if there is none.
+ * Checks whether a disk was rolled back, by comparing its history of process starts, `runs`, with the state
+ * that it last reported. Returns a description of the mismatch, or '' if there is none.
  *
- * On an intact disk, the write position never decreases, and each boot starts at the position that the
+ * On an intact disk, the write position never decreases, and each process starts at the position that the
  * previous one reached.
  */
 export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRecord[]): string {

@@ -24,8 +24,8 @@ import { isRuleEnabled } from '../../safety-rules.js';
 export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
 
 /**
- * Capabilities that every supported release has. This release never checks them, but release 0.2.0 does: it
- * would withhold store commands, peer requests, backups, the access policy and partitions from a process that
+ * Capabilities that every supported release has. This release never checks them, but release 0.2.0 does. It
+ * would send no store commands, peer requests, backup commands, access policy or partitions to a process that
  * omits them. Advertise them for as long as a rolling upgrade from 0.2.0 is supported.
  */
 const baselineCapabilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
@@ -70,7 +70,7 @@ export function parseDeploymentId(runId: string): string {
   return deploymentId?.slice(deploymentPrefix.length) ?? '';
 }
 
-/** Returns whether a run ID advertises a capability. */
+/** Returns whether the process with this run ID (the ID of one process start) supports a capability. */
 export function hasCapability(runId: string, capability: Capability): boolean {
   return runId.split(separator).indexOf(capability) > 0;
 }

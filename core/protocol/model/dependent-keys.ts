@@ -36,7 +36,7 @@ export function dependentRecordRange(owner: Uint8Array): { start: Uint8Array; en
   return { start: dependentsMarkerKey(owner), end };
 }
 
-/** Extracts the dependent key from a `dependentRecordKey` of `owner`. */
+/** Extracts the dependent key from `name`, an internal key that `dependentRecordKey` built for `owner`. */
 export function parseDependentKey(name: Uint8Array, owner: Uint8Array): Uint8Array {
   return name.slice(3 + owner.length);
 }

@@ -19,13 +19,18 @@ const digits = 16;
 const byKey = 0x6b;
 const byDeadline = 0x74;
 
-/** A decoded expiry record. It applies only to `version` of the key. */
+/**
+ * A decoded expiry record, which stores when a key expires. It applies only while the key has this `version`.
+ */
 export interface ExpiryRecord {
   /** Expiry time in log time, in milliseconds. */
   at: number;
   ttlMs: number;
   version: Version;
-  /** For a dependent key, its owner as a `toKeyString` string. A dependent key has no expiry time of its own. */
+  /**
+   * Set for a dependent key (a key that is deleted together with its owner key): the owner key, as a
+   * `toKeyString` string. A dependent key has no expiry time of its own.
+   */
   owner?: string;
 }
 

@@ -43,7 +43,10 @@ export function isScopedRecordId(recordId: string): boolean {
   return recordId.startsWith(scopedPrefix);
 }
 
-/** Returns the part of a record ID by which records are looked up. For an unscoped ID, that is all of it. */
+/**
+ * Returns the part of an idempotency record's ID that is used for lookups: the hash of the idempotency key
+ * and the data key. An ID that is a plain idempotency key is returned whole.
+ */
 export function recordIdScope(recordId: string): string {
   return isScopedRecordId(recordId) ? recordId.slice(0, scopeLength) : recordId;
 }

@@ -34,7 +34,10 @@ export interface JobDelivery {
 /** How long the attempt count of an available job is kept if no consumer claims the job: 14 days. */
 export const attemptsRetentionMs = 14 * 86_400_000;
 
-/** Returns the pseudo-key whose expiry record stores the attempt count of an unclaimed job. */
+/**
+ * Returns the internal name under which the attempt count of an unclaimed job expires. No row has this name
+ * as its key; only its expiry record exists, and that record stores the count.
+ */
 export function attemptsExpiryName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(2 + job.length);
   name[1] = 0x61;

@@ -27,7 +27,7 @@ export function rangeOfPrefix(prefix: Uint8Array): KeyRange {
   return { start: prefix.length === 0 ? minDataKey : prefix, end: endOfPrefix(prefix) };
 }
 
-/** Returns the position immediately after a key. */
+/** Returns the smallest range bound that sorts after `key`: the key followed by a zero byte. */
 export function positionAfterKey(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);

@@ -47,8 +47,8 @@ export interface WriteOperation {
    * If true, the reads of a transaction return only versions, without values or content types. This keeps the
    * log entry and the idempotency record small.
    *
-   * A primary without the `tx` capability returns the values anyway. The flag is ignored when a retry is
-   * compared with the original request.
+   * A primary of release 0.2.0 (without the `tx` capability) returns the values anyway. The flag is ignored
+   * when a retry is compared with the original request.
    */
   headOnly?: boolean;
   /** A capability that the primary needs for this write. The write is never forwarded to one without it. */

@@ -43,7 +43,10 @@ export function keyStringToBytes(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** Returns the pseudo-key whose expiry record stores a consumer's claim on the job. */
+/**
+ * Returns the internal name under which a job's claim expires. No row has this name as its key; only its
+ * expiry record exists, and that record stores the claim.
+ */
 export function claimExpiryName(job: Uint8Array): Uint8Array {
   const name = new Uint8Array(claimed.length + job.length);
   name.set(claimed);
@@ -56,9 +59,7 @@ export function claimKey(job: Uint8Array): Uint8Array {
   return expiryRecordKey(claimExpiryName(job));
 }
 
-/**
- * Returns the job key from a result of `claimExpiryName`, or null if `name` does not refer to a job claim.
- */
+/** Returns the key of the job that a name from `claimExpiryName` refers to, or null for any other name. */
 export function jobOfClaim(name: Uint8Array): Uint8Array | null {
   return name[0] === claimed[0] && name[1] === claimed[1] ? name.subarray(claimed.length) : null;
 }
@@ -120,8 +121,8 @@ export function belongsToQueue(queue: string, key: string): boolean {
 }
 
 /**
- * Returns the key at which a scan of a queue continues: `place` itself or, if that lies among the
- * dead-lettered jobs, the first position after them.
+ * Returns the key at which a scan of a queue continues. That is `from`, unless `from` lies among the queue's
+ * dead-lettered jobs, which are skipped.
  */
 export function skipDeadLetters(queue: string, place: string): string {
   const prefix = queue + deadLetterSegment;

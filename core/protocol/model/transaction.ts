@@ -106,9 +106,12 @@ const resultCodec = struct({
   /** `done`, or why nothing was applied. */
   outcome: stringEnum(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
   /**
-   * In the order of the operations: the new value of each increment, and the remaining milliseconds (or -1)
-   * for `keep` and `left`. A renewal adds the remaining milliseconds of a claim; for a TTL, and only with
-   * `headOnly`, it adds -1 followed by the remaining milliseconds.
+   * The numeric results of the operations, in their order:
+   *
+   * - An increment adds the counter's new value.
+   * - `keep` and `left` add the remaining TTL in milliseconds, or -1 if the key has none.
+   * - The renewal of a job claim adds the remaining milliseconds of the claim.
+   * - The renewal of a TTL adds -1 and then the remaining milliseconds, but only if `headOnly` is set.
    */
   numbers: list(timeCodec, transactionItemsMax),
   /**
@@ -171,13 +174,16 @@ export function observedKeys({ conditions, operations, reads }: Transaction): Ui
 }
 
 /**
- * Value in the `numbers` of a `noOwner` result which indicates that the transaction was rejected because it
- * both deletes a key and reads one of its dependent keys. A separate outcome would be clearer, but release
- * 0.2.0 could not decode it.
+ * Marks a transaction that was rejected because it both deletes a key and reads one of that key's dependent
+ * keys. Its result has the outcome `noOwner` and this value in `numbers`. A separate outcome would be
+ * clearer, but release 0.2.0 could not decode it.
  */
 export const readsDeletedDependentCode = 1;
 
-/** Returns the keys that an operation on a job reads, other than the job, its TTL and its claim. */
+/**
+ * Returns the additional keys that a `release`, `defer` or `redrive` operation reads: the job's attempt
+ * count, or the key that a dead-lettered job returns to.
+ */
 export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
   if (type === 'release' || type === 'defer') return [attemptsKey(key)];
   const original = type === 'redrive' ? originalJobKey(key) : null;

@@ -5,7 +5,10 @@
 
 const float = new Float64Array(1);
 const floatBytes = new Uint8Array(float.buffer);
-/** Index of the float's most significant byte in host byte order, and the step to the next byte. */
+/**
+ * The index in `floatBytes` of the most significant byte, and the increment that leads to the next less
+ * significant one. Both depend on the byte order of the host.
+ */
 const [top, step] =
   new Uint8Array(Uint16Array.of(1).buffer)[0] === 1 ? ([7, -1] as const) : ([0, 1] as const);
 

@@ -71,8 +71,8 @@ export interface EntryContent {
   /** The ID of the entry's idempotency record (see `../model/idempotency.ts`); '' if it has none. */
   idempotencyKey: string;
   /**
-   * Checksum of the request (see `requestDigest`), used to recognize a retry. 0 if the idempotency record's
-   * ID already identifies the request.
+   * Checksum of the write request (see `requestDigest`), used to recognize a retry. 0 if the ID of the
+   * idempotency record already contains a hash of the request.
    */
   digest: number;
   value: Uint8Array;

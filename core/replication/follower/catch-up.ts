@@ -132,7 +132,10 @@ export class FollowerCatchUp {
     if (this.context.eligibility.wouldLose(replica, message.throughSeq)) replica.receiver = null;
   }
 
-  /** Returns the sync in progress that a message belongs to, or null if the message is stale. */
+  /**
+   * Returns the replica and its log sync in progress that a leader's message belongs to, or null if the
+   * message is stale.
+   */
   private receiverFor(
     from: WorkerId,
     message: { partition: number; epoch: number },
@@ -184,9 +187,9 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Returns the log entries to keep after a snapshot that replaces only the table, because the log is already
-   * in sync with the leader. Returns null if the snapshot is so old that those entries are no longer in
-   * memory.
+   * Returns the log entries to keep when a snapshot replaces the table of a replica whose log is already in
+   * sync: those after the snapshot's position. Returns null if the snapshot is so old that they are no longer
+   * in memory.
    */
   private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
     return snapshot.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(snapshot.atSeq);
@@ -298,8 +301,9 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Starts a sync without an epoch change, for a follower that lags so far that the leader has compacted the
-   * entries it needs next. Returns null if the replica is in another epoch or busy.
+   * Starts a log sync within the replica's current epoch. A follower needs one if it lags so far that the
+   * leader has compacted the entries that it needs next. Returns null if the replica is in another epoch or
+   * busy.
    */
   private receiverWithin(
     from: WorkerId,

@@ -2,9 +2,10 @@
  * Detects clock anomalies that make read leases unsafe. If the wall clock and the monotonic clock diverge by
  * more than drift explains, one of them is wrong, and all read leases are dropped.
  *
- * When a host is suspended, its leases outlive their grants by the length of the pause. The lease margin must
- * cover this as well as drift, so leases are dropped at a much smaller divergence than is counted as a clock
- * jump. The cost is that a slewing wall clock occasionally forces a quorum round for the next reads.
+ * When a host is suspended, its monotonic clock stops, so it considers its leases valid for longer than the
+ * followers that granted them do. The lease margin must cover this as well as drift. Leases are therefore
+ * dropped at a much smaller divergence than the metrics count as a clock jump. The cost is that a slewing
+ * wall clock occasionally forces a quorum round for the next reads.
  *
  * If both local clocks were paused, the timestamps of other workers can reveal the pause.
  */
@@ -20,7 +21,10 @@ export class ClockJumpDetector {
    * step.
    */
   private gapMs: number | null = null;
-  /** Offset of the wall clock from the monotonic clock when a clock jump was last counted in the metrics. */
+  /**
+   * The wall clock minus the monotonic clock, in milliseconds, at the time of the last clock jump that the
+   * metrics counted.
+   */
   private countedGapMs = 0;
 
   constructor(private readonly context: ReplicaContext) {}

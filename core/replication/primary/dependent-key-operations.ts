@@ -26,12 +26,12 @@ import {
 
 type Rows = (name: Uint8Array) => Row | null;
 
-/** A key that could not be deleted or expired because it has dependents. */
+/** An owner key that could not be deleted or expired, because its dependent keys must be deleted first. */
 export interface BlockingOwner {
   key: Uint8Array;
-  /** The version to delete, or null if any version would have been deleted. */
+  /** The version of the key that was to be deleted, or null if the request applies to any version. */
   version: Version | null;
-  /** The expiry time, or null for an explicit delete. */
+  /** The log time at which the key expired, or null if a client is deleting it. */
   dueAt: number | null;
 }
 
@@ -39,7 +39,10 @@ interface BlockedOutcome extends NotApplied {
   owners: readonly BlockingOwner[];
 }
 
-/** Builds the outcome of a write that cannot be applied until the dependents of `owners` are deleted. */
+/**
+ * Builds the outcome of a write that cannot be applied until the dependent keys of the `owners` keys are
+ * deleted.
+ */
 export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcome {
   return { ...notApplied('unavailable', 'its dependent keys must be deleted first'), owners };
 }
@@ -60,7 +63,10 @@ export function hasDependentKeys(marker: Row | null): boolean {
   return marker !== null && isRuleEnabled('dependents-deleted-first');
 }
 
-/** Returns whether `key` currently depends on one of `owners`. */
+/**
+ * Returns whether `key` is currently a dependent of one of the `owners` keys, and so would be deleted with
+ * it.
+ */
 export function dependsOnAnyOwner(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
   const owner = currentExpiry(of(key), of(expiryRecordKey(key)))?.owner;
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
@@ -130,7 +136,10 @@ export function sealExpiredOwner(
     : [putChange(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), expiryRow === null)];
 }
 
-/** Returns whether {@link sealExpiredOwner} has made a key non-renewable. */
+/**
+ * Returns whether the key has expired and can no longer be renewed, because its dependent keys are being
+ * deleted (see {@link sealExpiredOwner}).
+ */
 export function isOwnerSealed(current: Row | null, expiryRow: Row | null): boolean {
   const expiry = currentExpiry(current, expiryRow);
   return expiry !== null && expiry.owner === undefined && expiry.ttlMs === 0;

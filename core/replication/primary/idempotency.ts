@@ -23,7 +23,10 @@ export interface IdempotencyRecord {
 export interface IdempotencyLookup {
   /** ID under which the write's idempotency record is stored (see `core/protocol/model/idempotency.ts`). */
   recordId: string;
-  /** The record with the same scope, or else the unscoped record with the same idempotency key. */
+  /**
+   * The stored idempotency record for this idempotency key and data key. If there is none, the record stored
+   * under the plain idempotency key, or null.
+   */
   reply: IdempotencyRecord | null;
 }
 

@@ -19,8 +19,8 @@ interface SyncJob {
   cutTo: number;
   snapshotNumber: number;
   /**
-   * Position up to which the receiver needs the log to be synced. A sync into a new epoch reaches at least
-   * the start of that epoch.
+   * The log position up to which entries must be sent. When the replica enters a new epoch, that includes all
+   * entries of earlier epochs.
    */
   throughSeq: number;
   sentSeq: number;
@@ -70,8 +70,8 @@ export class LogReconciler {
   }
 
   /**
-   * Reports to a replica how much of its log the leader shares. If the logs have no epoch in common, the
-   * length of the leader's log is reported instead.
+   * Sends a replica the position up to which its log matches the leader's. If the two logs have no epoch in
+   * common, the leader's last position is sent instead.
    */
   compare(
     from: WorkerId,
@@ -83,7 +83,10 @@ export class LogReconciler {
     this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });
   }
 
-  /** Returns the position after which the receiver must truncate its log, or null if it needs a snapshot. */
+  /**
+   * Returns the position after which the reporting replica must truncate its log to match the leader's, or
+   * null if it needs a snapshot.
+   */
   private cutFor(
     message: PeerMessageOf<'report'>,
     replica: Replica,
@@ -105,9 +108,11 @@ export class LogReconciler {
   }
 
   /**
-   * Sends the next segment of a sync. A sync that exceeds `maxSyncBytes` switches to a snapshot if that would
-   * skip entries. A snapshot contains only applied entries, so a long unapplied tail is still sent from the
-   * log, at one segment per tick.
+   * Sends the next segment of log entries to a replica that is being brought in sync.
+   *
+   * Once more than `maxSyncBytes` have been sent, the leader offers a snapshot instead, provided that its
+   * table is ahead of the replica. Otherwise a snapshot would not help, because it contains only applied
+   * entries, so the log is sent at one segment per tick.
    *
    * @param paced - True if a tick has passed since the previous segment.
    */

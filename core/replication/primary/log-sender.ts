@@ -16,7 +16,10 @@ import { recordLag } from '../state/replica-lag.js';
 import type { WriteHandler } from './writes.js';
 
 const messageEntriesBytesMax = 2 * 1024 * 1024;
-/** Size limit of an append to a follower that rejected entries as busy, until it accepts entries again. */
+/**
+ * Maximum size of an `append` message, in bytes, to a follower that has rejected entries as busy. It applies
+ * until the follower accepts entries again.
+ */
 const probeEntriesBytesMax = 16 * 1024;
 /** Maximum number of unacknowledged entries per follower. Beyond it, sending waits for acknowledgements. */
 const windowEntriesMax = 4_096;
@@ -306,9 +309,9 @@ export class LogSender {
   }
 
   /**
-   * Offers a snapshot to a follower whose disk is the only full one. Such a follower receives no entries, not
-   * even deletes, but the partition may have shrunk enough to fit. Offers are made one at a time, and never
-   * during another snapshot transfer.
+   * Offers a snapshot to a follower whose disk is full while the quorum does not need it. Such a follower
+   * receives no entries, not even deletes, so it cannot free space. A snapshot may fit if the partition has
+   * shrunk. No offer is made while this worker is sending any other snapshot.
    */
   private reofferSnapshot(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const { now, diskPressure, activeTransfers } = this.context;

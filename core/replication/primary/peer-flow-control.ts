@@ -1,16 +1,17 @@
 /**
  * Flow control for log data on one peer connection. Leases, acknowledgements and small entries are sent
- * immediately. Large batches are sent only while the send queue is short, so they delay small messages only
- * briefly, and a slow or returning peer is not sent more than it can accept. Waiting replicas are served in
- * FIFO order.
+ * immediately. Large batches are sent only while the send queue is short. They thus delay small messages only
+ * briefly, and a peer that is slow or is catching up receives no more than it can accept. Waiting replicas
+ * are served in FIFO order.
  */
 import type { Replica } from '../state/replica.js';
 
 /** Send queue size at which large batches must wait, in bytes. */
 const shareBytes = 1024 * 1024;
 /**
- * Send queue sizes at which the first and the later messages of a log sync must wait, in bytes. They exceed
- * the limit for normal replication, because a replica cannot vote until its sync has finished.
+ * Send queue sizes, in bytes, at which a log sync must wait: `first` for its first message, and `next` for
+ * the later ones. Both exceed the limit for normal replication, because a replica cannot vote until its sync
+ * has finished.
  */
 const syncBytes = { first: 4 * 1024 * 1024, next: 8 * 1024 * 1024 };
 
@@ -18,7 +19,9 @@ const syncBytes = { first: 4 * 1024 * 1024, next: 8 * 1024 * 1024 };
 export class PeerFlowControl {
   private readonly waiting = new Set<Replica>();
   private turnOf: Replica | null = null;
-  /** Bytes admitted in the current step, which `queuedBytes` does not include yet. */
+  /**
+   * Bytes that were admitted in the current step of the state machine. They are not in the send queue yet.
+   */
   private handedBytes = 0;
   private handedAt = -Infinity;
 

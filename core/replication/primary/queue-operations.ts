@@ -44,9 +44,9 @@ import {
 
 export interface JobChanges {
   changes: Change[];
-  /** The job, if the operation chose or generated its key. */
+  /** The job's row, if the client did not specify the key: for an appended, claimed or moved job. */
   row?: TransactionRow;
-  /** The attempt number of a claim. */
+  /** For a claim, the number of times that the job has been delivered, including this time. */
   number?: number;
   isDeadLettered?: boolean;
 }
@@ -54,11 +54,15 @@ export interface JobChanges {
 /** The partition's rows as of the latest log entry. */
 export interface KeyState {
   of(key: Uint8Array): Row | null;
-  /** Returns whether an operation of the transaction names a key. An entry changes each key at most once. */
+  /**
+   * Returns whether any operation of the transaction has this key. A log entry may change each key only once.
+   */
   isNamed(key: string): boolean;
 }
 
-/** A job that exists, and the context in which an operation on it is evaluated. */
+/**
+ * An existing queue job with its current row, and the context in which an operation on the job is evaluated.
+ */
 interface Target {
   job: Uint8Array;
   current: Row;
@@ -203,7 +207,9 @@ export function redriveJob(
   return changes === null ? null : { changes, row: keyRow(original, evaluation) };
 }
 
-/** Returns whether releasing another job would make the log entry too large. */
+/**
+ * Returns whether adding the changes in `more`, which release one more job, would make a log entry too large.
+ */
 export function exceedsEntrySize(before: readonly Change[], more: readonly Change[]): boolean {
   if (before.length === 0) return false;
   return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > freedBytesMax;
@@ -225,8 +231,9 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
 }
 
 /**
- * Moves a job and its expiry time to a key that does not exist. Returns null if the new key is too long, or if
- * the job is a dependent key or an owner, because those relations refer to its key.
+ * Returns the changes that move a job and its expiry time to `key`, which must not exist. Returns null if
+ * `key` is too long. Also returns null if the job has dependent keys or is one, because those relations refer
+ * to the job's current key.
  */
 function move({ job, current, state, evaluation }: Target, key: Uint8Array): Change[] | null {
   const expiry = currentExpiry(current, state.of(expiryRecordKey(job)));
@@ -247,7 +254,10 @@ function delay(target: Target, delayMs: number, attempts: number): JobChanges {
   return { changes: [...rewrite(target), ...hold(target, delayMs, { attempts, delivery: null })] };
 }
 
-/** Makes a job unavailable for `ttlMs`. Its attempt count moves into the claim record. */
+/**
+ * Returns the changes that make a job unavailable to consumers for `ttlMs`. They write its claim record,
+ * which includes the attempt count, and delete the separate record of that count.
+ */
 function hold({ job, state, evaluation }: Target, ttlMs: number, progress: Progress): Change[] {
   return [
     ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, evaluation),
@@ -264,7 +274,10 @@ function makeAvailable(target: Target, attempts: number): JobChanges {
   return { changes };
 }
 
-/** Writes the same value in a new version, and keeps the job's own TTL or owner. */
+/**
+ * Returns the changes that write a job's value again as a new version. The job keeps its TTL, or its owner if
+ * it is a dependent key.
+ */
 function rewrite({ job, current, state, evaluation }: Target): Change[] {
   const { contentType, value } = current;
   return [
@@ -279,7 +292,10 @@ function attemptsOf({ job, current, state }: Target): number {
   return record?.attempts ?? 0;
 }
 
-/** Parses a stored record. Returns null if it belongs to another version of the job. */
+/**
+ * Parses the stored claim record or attempt count of a job. Returns null if there is none, or if it was
+ * written for another version of the job than `current`.
+ */
 function recordFor(current: Row | null, stored: Row | null): JobRecord | null {
   const record = stored === null ? null : parseJobRecord(stored.value);
   return record !== null && isSameVersion(current?.version, record.version) ? record : null;

@@ -23,7 +23,7 @@ import { isSameVersion } from './ttl-operations.js';
 /** The table rows for one key range of a queue. */
 export interface StoredJobs {
   jobs: TableRange;
-  /** The claim records, with values, for the same range of jobs. */
+  /** The records of the consumers' claims on the jobs in the same key range, including their values. */
   claims: TableRange;
 }
 
@@ -31,15 +31,18 @@ export interface StoredJobs {
 export class QueueReader {
   constructor(private readonly context: ReplicaContext) {}
 
-  /** Returns the key range that must be read before a job can be delivered, or null if no read is needed. */
+  /**
+   * Returns the key range of a queue that must be read from the table to find its first unclaimed job, or
+   * null if the cache suffices.
+   */
   unread(partition: number, queue: Uint8Array): KeyRange | null {
     const from = this.jobsOf(partition, queue)?.readFrom ?? null;
     return from === null ? null : { start: keyStringToBytes(from), end: endOfPrefix(queue) };
   }
 
   /**
-   * Caches the unclaimed jobs in `stored`, which must have been read from the range returned by {@link
-   * unread} in the same event loop iteration.
+   * Caches the unclaimed jobs among the table rows in `stored`. The rows must cover the range that {@link
+   * unread} returned, and must have been read in the same event loop iteration.
    */
   found(partition: number, queue: Uint8Array, stored: StoredJobs): void {
     const replica = this.context.replicas.get(partition);
@@ -86,7 +89,10 @@ export class QueueReader {
   }
 }
 
-/** Returns the key up to which both jobs and claims were read, or null if both reads reached the end. */
+/**
+ * Returns the job key at which the table read of either the jobs or the claims stopped, whichever is lower.
+ * Returns null if both reads reached the end of the queue.
+ */
 function endOf({ jobs, claims }: StoredJobs): string | null {
   const ends = [
     ...(jobs.next === null ? [] : [toKeyString(jobs.next)]),

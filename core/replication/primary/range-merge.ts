@@ -13,7 +13,10 @@ import {
   type TableRange,
 } from '../../protocol/messages/range-read.js';
 
-/** The latest and the oldest committed but unapplied entries of one key. */
+/**
+ * Two of the log entries of one key that are committed but not yet applied to the table: the latest and the
+ * oldest.
+ */
 export interface UnappliedKeyEntries {
   newest: Entry;
   oldest: Entry;
@@ -54,8 +57,8 @@ export function mergeRange(
 }
 
 /**
- * Returns a predicate for the keys that the table read covered. If it stopped early, later reads cover the
- * rest.
+ * Returns a predicate that tests whether the table read got as far as a key. Keys beyond that point are left
+ * to the next page.
  */
 function isReadPart({ next }: TableRange, { isReverse }: RangeRead): (key: string) => boolean {
   if (next === null) return () => true;

@@ -62,11 +62,19 @@ export type StoredRows = ReadonlyMap<string, Row | null>;
 export interface EvaluatedTransaction {
   changes: Change[];
   result: Uint8Array;
-  /** The reduced result that is stored for retries, if it differs from `result`. */
+  /**
+   * A smaller form of `result`, without job values and possibly without rows, which is stored for retries.
+   * Omitted if `result` itself is stored.
+   */
   kept?: Uint8Array;
-  /** Position of the latest unapplied entry that the evaluation depends on, or 0 if there is none. */
+  /**
+   * The highest position among the unapplied log entries that the transaction has read, or 0 if it read none.
+   * A response must wait until this position is committed.
+   */
   needSeq: number;
-  /** If set, nothing is changed until the dependents of these keys are deleted. */
+  /**
+   * If set, the transaction changes nothing, because the dependent keys of these keys must be deleted first.
+   */
   owners?: readonly BlockingOwner[];
   /** Number of jobs that the changes move to a dead-letter queue. */
   deadLettered?: number;
@@ -331,11 +339,14 @@ function incremented(
 /** The state of each key as of the latest log entry. */
 class CurrentState {
   newestSeq = 0;
-  /** Keys that cannot be deleted or expired yet because they have dependents. */
+  /**
+   * The keys that the transaction cannot delete or expire yet, because their dependent keys must be deleted
+   * first.
+   */
   readonly owners: BlockingOwner[] = [];
   private names: ReadonlySet<string> | undefined;
   private readonly changes = new Map<string, Change>();
-  /** The number of the transaction's last append to each queue. */
+  /** The job number that this transaction last assigned in each queue, by queue name. */
   private readonly jobNumbers = new Map<string, number>();
 
   constructor(
@@ -356,7 +367,7 @@ class CurrentState {
     return this.changes.get(toKeyString(key));
   }
 
-  /** Returns whether an operation of the transaction names a key. */
+  /** Returns whether any operation of the transaction has this key. */
   isNamed(text: string): boolean {
     this.names ??= new Set(this.operations.map(({ key }) => toKeyString(key)));
     return this.names.has(text);

@@ -21,7 +21,7 @@ export interface EvaluationContext {
   version: Version;
 }
 
-/** Returns a change that writes an internal key. */
+/** Returns a change that writes an internal bookkeeping key, such as an expiry record. */
 export function putChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
   return { kind: 'put', created, key, contentType: '', value };
 }

@@ -23,7 +23,10 @@ import type { Replica } from '../state/replica.js';
 import { confirmingRound, isServing } from './read-lease.js';
 import type { ReadHandler } from './reads.js';
 
-/** A pause request and the positions that were reported for it. */
+/**
+ * A controller's request to pause writes for a consistent cut, and the log positions that this worker
+ * reported in response.
+ */
 interface PauseRequest {
   controller: string;
   requestId: number;
@@ -37,7 +40,7 @@ interface PauseRequest {
  */
 interface Confirmation {
   pause: PauseRequest;
-  /** Number of partitions that are not yet confirmed or rejected. */
+  /** Number of partitions whose reported log position has been neither confirmed nor rejected yet. */
   open: number;
   refused: string;
 }
@@ -135,7 +138,10 @@ export class WriteBarrier {
     for (const run of waiting) this.context.answer(run);
   }
 
-  /** Calls `run` when writes resume. Returns false if writes are not paused or too many are waiting. */
+  /**
+   * Queues `run` until the write pause of a consistent cut ends. Returns false, without queuing it, if writes
+   * are not paused or too many are already waiting.
+   */
   wait(run: () => void): boolean {
     const waiting = this.context.pausedWrites;
     if (waiting === null || waiting.length >= waitingMax) return false;

@@ -25,7 +25,7 @@ const growth = { first: 1, later: 1 / 4 };
 const idleResetMs = 10_000;
 
 export class WriteWindow {
-  /** Bytes in flight. */
+  /** Total size of the large values that were sent and are not yet committed, in bytes. */
   private bytes = 0;
   private limit = bytesAtFirst;
   private shrunkAt = -Infinity;
@@ -48,7 +48,10 @@ export class WriteWindow {
     this.bytes += bytes;
   }
 
-  /** Removes a write that was rejected or is no longer tracked, without adjusting the window. */
+  /**
+   * Stops counting a write as in flight, because it was rejected or is no longer tracked. The size of the
+   * window does not change.
+   */
   left(bytes: number): void {
     this.bytes -= bytes;
   }

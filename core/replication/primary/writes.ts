@@ -51,7 +51,10 @@ export interface StoredWriteState {
   version: Version | null;
   /** Null if the write has no idempotency key. */
   idempotency: IdempotencyLookup | null;
-  /** For a transaction, the rows of all its keys. For a delete, the key's dependents marker. */
+  /**
+   * For a transaction, the table rows of all its keys. For a delete, the internal row that exists if the key
+   * has dependent keys.
+   */
   rows?: StoredRows;
 }
 
@@ -241,8 +244,9 @@ export class WriteHandler {
   }
 
   /**
-   * Responds to a write that changes nothing, such as one whose precondition failed. As for a linearizable
-   * read, the response waits until the state that it observed is committed and leadership is confirmed.
+   * Responds to a write that changes nothing, such as one whose precondition failed. It is treated like a
+   * linearizable read: the response waits until the log is committed through `needSeq` and leadership is
+   * confirmed.
    */
   private answerAsRead(
     replica: Replica,

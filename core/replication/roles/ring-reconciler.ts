@@ -124,7 +124,7 @@ export class RingReconciler {
    * Returns whether this replica can be deleted safely, because the primary has confirmed that it has all of
    * the replica's committed entries. After an unsafe recovery, the primary may lack some.
    *
-   * The first call sends the query to the primary and returns false. A later call uses the response.
+   * The first call asks the primary and returns false. A later call uses the primary's response.
    */
   private isSpare(replica: Replica, { epoch, primary }: PartitionRecord): boolean {
     const { partition, shared } = replica;

@@ -30,7 +30,10 @@ export class VoteEligibility {
   private isVerified = false;
   /** Why the local store is distrusted, or '' if it is not. */
   distrustReason = '';
-  /** Why the local store must be replaced although it is still trusted, or '' if it need not be. */
+  /**
+   * Description of a defect, such as a corrupt table file, for which the local store must be replaced. It may
+   * still vote meanwhile. '' if there is no defect.
+   */
   private defect = '';
   /**
    * Reason why the local store must be replaced once every partition has a quorum without it, or '' if no
@@ -105,8 +108,8 @@ export class VoteEligibility {
   }
 
   /**
-   * Accepts these boots as the latest state of their local stores, after an unsafe recovery. The list may
-   * include this worker's own.
+   * Accepts the listed boots (process starts) as the latest state of their local stores, after an unsafe
+   * recovery. The list may include a boot of this worker.
    */
   trustBoots(stores: ControlRequestOf<'trustBoots'>['stores']): void {
     const { context } = this;
@@ -136,8 +139,8 @@ export class VoteEligibility {
   }
 
   /**
-   * Checks the latest boot that a peer has recorded for this local store, and distrusts the store if it lacks
-   * that boot.
+   * Handles a peer's message about the latest boot (process start) that it has seen of this local store. If
+   * the store has no record of that boot, its disk was rolled back and it loses its vote.
    */
   remembered(peer: WorkerId, run: Omit<PeerBoot, 'id'>): void {
     if (run.storeId !== this.context.self.storeId || !isRuleEnabled('boot-count-not-reused')) return;
@@ -166,8 +169,8 @@ export class VoteEligibility {
   /**
    * Returns whether adopting the leader's log would delete committed entries from this replica.
    *
-   * If so, the local store is marked for replacement, so that the entries are kept for manual review. It
-   * keeps voting until the controller revokes its vote, because other partitions may need it for their
+   * If so, the local store is marked for replacement, so that the entries are kept for manual review. The
+   * store keeps voting until the controller revokes its vote, because other partitions may need it for their
    * quorum.
    *
    * @param keptThrough - The last position that the leader's log shares with this replica.
@@ -204,8 +207,9 @@ export class VoteEligibility {
   }
 
   /**
-   * True if the local store was last confirmed in another deployment. Data written there does not exist in
-   * this cluster, whatever the reason for the quarantine.
+   * True if a controller last verified the local store under another deployment ID, as in a clone of the
+   * cluster. Data that was written there does not exist in this cluster, so the store's files must be
+   * retained.
    */
   private get isFromOtherDeployment(): boolean {
     const home = parseDeploymentId(this.context.self.runId);

@@ -6,7 +6,7 @@
 import type { Replica } from './replica.js';
 
 export interface ArchiveCursor {
-  /** The reader has all entries up to and including this one. */
+  /** The backup or log archive reader has read all log entries up to and including this position. */
   readonly readSeq: number;
 }
 

@@ -36,8 +36,8 @@ type Level = 'enough' | 'little' | 'none';
 /** Maximum fraction of a disk that is reserved. It limits the reserve on small disks. */
 const reserveShareMax = 0.05;
 /**
- * Fractions of the reserve: the part that deletes must leave for the log (`keptShare`), and the part that
- * must be free outside the database files (`outsideShare`).
+ * Fractions of the disk reserve below which even deletes are rejected. `logReserveShare` applies to the space
+ * available to the log, and `fileSystemReserveShare` to the free space on the file system.
  */
 const keptShare = 0.5;
 const outsideShare = 0.25;
@@ -48,10 +48,10 @@ const outsideShare = 0.25;
 const hysteresis = 1.5;
 /**
  * Thresholds for the free space available to the log, as fractions of the disk reserve. New values are
- * rejected below `least`, and accepted again at `again`.
+ * rejected below `reject`, and accepted again from `accept`.
  *
- * Both are below 1 because the table file never shrinks. Once it has filled the disk, the log has only the
- * reserve.
+ * Both are below 1 because the table file never shrinks. Once the table has filled the disk, the log has only
+ * the reserve.
  */
 const logShare = { least: 0.75, again: 0.85 };
 /**
@@ -59,7 +59,7 @@ const logShare = { least: 0.75, again: 0.85 };
  * table without delay, because unapplied entries count against free space.
  */
 const scarce = 2;
-/** Estimated disk usage per byte of entry, in the log and in the table. */
+/** Estimated bytes of disk space that one byte of a log entry uses in the log file, and in the table file. */
 const logBytesPerEntryByte = 1.25;
 const tableBytesPerEntryByte = 1.5;
 /**
@@ -68,13 +68,13 @@ const tableBytesPerEntryByte = 1.5;
  */
 const logShareMax = 0.125;
 /**
- * How long a write may wait for its quorum before it is also sent to peers that are low on space, in
- * milliseconds.
+ * Peers that are low on disk space receive no entries while the quorum does not need them. This is how long a
+ * write may wait for its quorum, in milliseconds, before it is sent to those peers too.
  */
 const spareMs = 300;
 /**
- * Fraction of the free space that one table transaction may write to the WAL, subject to
- * `transactionBytesLeast`.
+ * Fraction of the free disk space that one table transaction may write to the WAL. At least
+ * `transactionBytesLeast` are always allowed.
  */
 const transactionShare = 0.25;
 const transactionBytesLeast = 1024 * 1024;
@@ -116,7 +116,10 @@ export class DiskPressure {
   /** Free space on the file system at the last measurement. */
   private freeBytes = Infinity;
   private reserveBytes = 0;
-  /** Free space inside each file, minus pending writes. A negative value means that the file will grow. */
+  /**
+   * Free space inside the log file and the table file, minus the estimated size of pending writes. A negative
+   * value means that the file will grow.
+   */
   private emptyInLogBytes = 0;
   private emptyInTableBytes = 0;
   /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
@@ -202,7 +205,10 @@ export class DiskPressure {
     this.assess(from);
   }
 
-  /** Recomputes the level. `level` is the previous level, which selects the hysteresis thresholds. */
+  /**
+   * Recomputes the disk pressure level. The thresholds depend on the previous level, `level`, to provide
+   * hysteresis.
+   */
   private assess(level = this.level): void {
     const { reserveBytes, freeBytes, logFreeBytes, tableFreeBytes } = this;
     const least = reserveBytes * (level === 'none' ? hysteresis : 1);

@@ -37,7 +37,10 @@ export type FollowerReplicationState = 'unknown' | 'inSync' | 'syncing' | 'copyi
 
 /** A lag sample, which measures how long a follower takes to reach a commit position. */
 export interface LagSample {
-  /** The commit position when the sample was started, or 0 if there is no sample. */
+  /**
+   * The commit position that the follower must reach to complete the lag sample, or 0 if no sample is in
+   * progress.
+   */
   seq: number;
   setAt: number;
   /** The lag measured by this sample or the previous one, in milliseconds. 0 while the voter is in sync. */
@@ -57,7 +60,7 @@ export interface FollowerProgress {
   state: FollowerReplicationState;
   /** The log position that the follower has acknowledged as durable in this epoch. */
   matchSeq: number;
-  /** The round of the latest acknowledgement that confirmed `matchSeq`. */
+  /** The replication round (see `Leader.round`) of the latest acknowledgement that confirmed `matchSeq`. */
   matchRound: number;
   /**
    * True once the follower's log has been reconciled with the leader's in this epoch. Its acknowledgements
@@ -65,8 +68,8 @@ export interface FollowerProgress {
    */
   synced: boolean;
   /**
-   * The log position that the follower had acknowledged in this epoch before it requested another sync. The
-   * new sync must reach at least this position.
+   * The log position that the follower had acknowledged in this epoch before it asked to be synced again. The
+   * new sync must restore its log at least up to this position.
    */
   mustHoldSeq: number;
   /** The next entry to send. Earlier entries are in flight or acknowledged. */
@@ -124,8 +127,8 @@ export interface OutgoingSnapshot {
   handle: number;
   atSeq: number;
   /**
-   * Index of the chunk that was sent last. Its rows are retained, because the receiver may request them
-   * again.
+   * Index of the snapshot chunk that was sent last. `rows` keeps its content, because the receiver may
+   * request the chunk again.
    */
   chunk: number;
   rows: Uint8Array | null;
@@ -179,11 +182,14 @@ export interface WritePause {
 
 export interface Leader {
   readonly epoch: number;
-  /** First position of the epoch. It is final once the leader's own sync is durable. */
+  /**
+   * The first log position of the leader's epoch. It is final once the start of the epoch is durable in the
+   * leader's own log.
+   */
   startSeq: number;
   /** True once the leader's own log is durably synced in the epoch. */
   ready: boolean;
-  /** True once the ring has confirmed this configuration. */
+  /** True once the ring lists this leader as the primary of its epoch. Only then does it serve clients. */
   active: boolean;
   voters: ReplicaIdentity[];
   learners: ReplicaIdentity[];
@@ -198,16 +204,19 @@ export interface Leader {
   reads: PendingRead[];
   /** Index of the unapplied entries: the latest one for each key. */
   unapplied: Map<string, UnappliedEntry>;
-  /** This leader's generation in the {@link RowCache}. A new leader starts with an empty cache. */
+  /** This leader's part of the {@link RowCache}. A new leader starts with an empty one. */
   readonly generation: CacheGeneration;
-  /** Sequence numbers of the idempotency records that are not in the table yet, by scope. */
+  /**
+   * The log positions of the unapplied entries that have an idempotency record, keyed by `recordIdScope` of
+   * the record's ID.
+   */
   idempotency: Map<string, number>;
   /** Queue caches. Null until the first queue operation. */
   queues: QueueCache | null;
   /** Time of the last read. Read leases are renewed only while there are reads. */
   readAt: number;
   pause: WritePause | null;
-  /** True if the next flush must send a confirmation round for waiting reads. */
+  /** True if reads are waiting for a quorum, so that the next flush must send a message to every follower. */
   wantsRound: boolean;
   /** The `lead` command that started this leadership. Progress is reported to its controller. */
   origin: { controller: string; requestId: number };
@@ -301,8 +310,9 @@ export function latestUnappliedSeq(leader: Leader, key: string, throughSeq: numb
 }
 
 /**
- * Moves the entries in `applied` from the unapplied index to the row cache. The table must contain all
- * entries up to `appliedSeq`.
+ * Updates the leader after the log entries in `applied` were applied to the table: removes them from its
+ * index of unapplied entries and records them in the row cache. The table must contain all entries up to
+ * `appliedSeq`.
  */
 export function releaseAppliedEntries(
   leader: Leader,

@@ -22,12 +22,15 @@ export type IdempotencyLimits = Pick<
 >;
 
 /**
- * Gap between two events, in ticks, above which the process is assumed to have been paused. Even an idle
- * worker handles events more often.
+ * Gap between two events, in tick intervals, above which the process is assumed to have been paused. An idle
+ * worker that is running handles events more often than this.
  */
 const ticksAwake = 10;
 
-/** Advances `awakeMs`. Call this at the start of each step, before `context.now` is updated. */
+/**
+ * Adds the time since the previous step to `context.awakeMs`, excluding any process pause. Call this at the
+ * start of each step, before `context.now` is updated.
+ */
 export function advanceUptime(context: ReplicaContext, now: number): void {
   const passedMs = now - context.now;
   const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickIntervalMs);

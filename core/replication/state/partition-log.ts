@@ -40,8 +40,8 @@ type Recovered = Pick<
 
 export class PartitionLog {
   /**
-   * The latest epoch with whose leader this log has been reconciled. The log matches that leader's at least
-   * up to the start of the epoch.
+   * The epoch of the latest leader with which this log was reconciled. The two logs match at least up to the
+   * start of that epoch.
    */
   syncedEpoch: number;
   epochStarts: EpochStart[];
@@ -89,7 +89,7 @@ export class PartitionLog {
     return this.disk;
   }
 
-  /** The in-memory entries, which follow `tailBase`. */
+  /** The log entries that are in memory: those after position `tailBase`. */
   get tail(): readonly Entry[] {
     return this.entries;
   }
@@ -109,7 +109,7 @@ export class PartitionLog {
     return this.entries[seq - this.tailBase - 1];
   }
 
-  /** Returns the entry at `seq`, which must not have been applied and released yet. */
+  /** Returns the log entry at `seq`. Asserts that it is in memory, as every unapplied entry is. */
   unappliedAt(seq: number): Entry {
     const entry = this.entryAt(seq);
     assert(entry !== undefined, 'an unapplied entry must be in memory');
@@ -180,8 +180,9 @@ export class PartitionLog {
   }
 
   /**
-   * Caps the commit position at the start of the new epoch. Entries committed earlier always precede that
-   * start, except after an unsafe recovery, when their positions are reused.
+   * Lowers the commit position, if necessary, to just before the start of the new epoch. Normally it is
+   * already below that start. After an unsafe recovery, however, the new epoch can reuse the positions of
+   * entries that were committed.
    */
   private limitCommits(epochStarts: readonly EpochStart[]): void {
     const firstSeq = epochStarts.at(-1)?.firstSeq ?? Infinity;
@@ -293,7 +294,7 @@ export function epochAt(starts: readonly EpochStart[], seq: number): number {
  */
 class RecentEntries {
   private readonly seqs = new Map<string, number>();
-  /** Entries up to this position are indexed. */
+  /** The index covers the log entries up to this position. */
   private through = 0;
 
   /**

@@ -13,7 +13,7 @@ export class PeerBootHistory {
   /** The latest boot of each local store, by worker. The most recently seen is last. */
   private readonly runs = new Map<WorkerId, PeerBoot[]>();
 
-  /** The last reported position of each worker's current local store. This is not persisted. */
+  /** The write position that each worker last reported for its current local store. This is not persisted. */
   private readonly positions = new Map<WorkerId, LastKnownBoot & { storeId: LocalStoreId }>();
 
   positionOf(id: WorkerId, storeId: LocalStoreId): LastKnownBoot | undefined {

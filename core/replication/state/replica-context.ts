@@ -35,13 +35,13 @@ export interface ClockReading {
 export interface PeerState {
   run: PeerBoot;
   /**
-   * True if the peer's boot has been recorded. That happens only after it has voted, because a stale disk
-   * cannot vote.
+   * True if the peer's current boot (process start) is recorded on this worker's disk. It is recorded only
+   * once the peer takes part in replication, which a peer with a rolled-back disk cannot do.
    */
   isRemembered: boolean;
-  /** True if this worker has sent the result of verifying the peer's local store. */
+  /** True if this worker has checked the peer's disk for a rollback and has sent the peer the result. */
   isCompared: boolean;
-  /** True if the peer has verified this worker's local store and found no problem. */
+  /** True if the peer has checked this worker's disk for a rollback and found none. */
   hasCompared: boolean;
   /** The position of this worker's store that was last sent to the peer; -1 if none was. */
   sentPosition: number;
@@ -57,7 +57,10 @@ export interface PeerState {
 
 /** The state of one controller connection. */
 export interface ControllerConnectionState {
-  /** The `reportVersion` last sent to this controller, by partition. */
+  /**
+   * For each partition, the `Replica.reportVersion` at which the replica was last reported to this
+   * controller.
+   */
   reported: Map<number, number>;
   full: boolean;
   /** Summary of the last local store report sent, or '' if there was none. */
@@ -96,7 +99,10 @@ export class ReplicaContext {
   /** Connected peers. */
   readonly peers = new Map<WorkerId, PeerState>();
   readonly peerBoots = new PeerBootHistory();
-  /** Cached by `buildIdempotencyFields`; reset to null when the ring changes or a peer connects. */
+  /**
+   * Whether new idempotency records are stored per data key, which all workers must support. Cached by
+   * `buildIdempotencyFields`, and reset to null when the ring changes or a peer connects.
+   */
   writesScopedRecords: boolean | null = null;
   readonly peerClocks = new PeerClocks();
   readonly controllers = new Map<string, ControllerConnectionState>();
@@ -129,12 +135,15 @@ export class ReplicaContext {
   /** Number of snapshot transfers that this worker is sending, across all partitions. */
   activeTransfers = 0;
   private readonly loggedAt = new Map<string, number>();
-  /** Commands that could not be written and must be retried, keyed by `settingKey`. */
+  /** Log commands that could not be written to disk and must be retried, keyed by `settingKey`. */
   private readonly unwritten = new Map<string, LogCommand>();
   readonly diskPressure = new DiskPressure(this);
   readonly rowCache: RowCache;
   readonly eligibility: VoteEligibility;
-  /** Replicas whose leaders have something to write or send at the next flush. */
+  /**
+   * The replicas, led by this worker, that have entries to write or messages to send at the end of this event
+   * loop iteration.
+   */
   dirty: Replica[] = [];
 
   constructor(
@@ -209,8 +218,8 @@ export class ReplicaContext {
   }
 
   /**
-   * Returns whether an epoch is plausible, given the ring and the replicas' promises. An out-of-range epoch
-   * is counted and logged.
+   * Returns whether `epoch` is not implausibly far above the epochs of the ring and of this worker's
+   * replicas. An out-of-range epoch is counted and logged.
    */
   mayFollow(epoch: number, from: string): boolean {
     let known = this.ring?.epochCounter ?? 0;
@@ -307,8 +316,8 @@ export class ReplicaContext {
 }
 
 /**
- * Returns the key of the setting that a command persists for the next boot, of which only the latest value
- * matters. Returns '' if the next boot does not need the command.
+ * Returns the name of the setting that a command persists for the next boot. A later command with the same
+ * name supersedes an earlier one. Returns '' if the next boot does not depend on the command.
  */
 function settingKey(command: LogCommand): string {
   switch (command.type) {

@@ -5,7 +5,10 @@
 import type { Leader, FollowerProgress } from './leader.js';
 import type { Replica } from './replica.js';
 
-/** Updates a follower's lag sample. Called on each tick of the leader. */
+/**
+ * Updates the measurement of how long a follower has been behind the commit position. The leader calls this
+ * on each tick.
+ */
 export function recordLag(replica: Replica, { lag, matchSeq }: FollowerProgress, now: number): void {
   if (matchSeq >= replica.log.commitSeq) {
     lag.seq = 0;

@@ -37,8 +37,8 @@ export class ReplicaStats {
   /** If true, write outcomes include their phase timestamps, for tracing. */
   keepsTimes = false;
   /**
-   * Number of committed writes whose responses are sent in this event loop iteration, and the time of the
-   * first commit.
+   * Number of writes that were committed in this event loop iteration and await their response.
+   * `answeringSince` is the time at which the first of them was committed.
    */
   private answering = 0;
   private answeringSince = 0;

@@ -25,7 +25,7 @@ import { PartitionLog } from './partition-log.js';
 export interface GrantedLeases {
   epoch: number;
   until: number;
-  /** The latest expiry time of any lease granted in an earlier epoch. */
+  /** The time at which the last of the leases granted before `epoch` expires. */
   olderUntil: number;
 }
 
@@ -47,7 +47,7 @@ export interface FollowerSyncState {
   /** True once the promise is durable and the log has been reported to the leader. */
   reported: boolean;
   progressAt: number;
-  /** The position after which the log will be truncated and continued with `gathered`. */
+  /** When the sync completes, the local log is truncated after this position and `buffered` is appended. */
   cutTo: number;
   gathered: Entry[];
   gatheredBytes: number;
@@ -75,17 +75,20 @@ export interface Replica {
   /** Number of this partition's log commands that have not completed. */
   writesInFlight: number;
   /**
-   * True after a command has failed. No further command is submitted until all have completed and memory is
-   * reset to the durable state.
+   * True after a log command of this replica has failed. No further command is submitted until all pending
+   * ones have completed and memory is reset to the state on disk.
    */
   stalled: boolean;
   /** The commit position that was last recorded in the log. */
   notedSeq: number;
-  /** Offset of the partition's log time from `ReplicaContext.awakeMs`, or -Infinity if the log time is unknown. */
+  /**
+   * The partition's log time (see `log-time.ts`) minus `ReplicaContext.awakeMs`, or -Infinity if the log time
+   * is unknown.
+   */
   logTimeAtZero: number;
   /**
-   * The position that all voters and learners have reached, according to the leader. No replica needs earlier
-   * entries.
+   * The log position that all voters and learners have reached, according to the leader. No replica needs
+   * earlier entries.
    */
   allSeq: number;
   grants: GrantedLeases;
@@ -121,11 +124,11 @@ export interface Replica {
    * does not respond to fence requests, and its table keeps the old rows.
    */
   lostLog: boolean;
-  /** If `lostLog` is set, the position that the retained table rows reflect. */
+  /** If `lostLog` is set, the position of the last log entry that was applied to the retained table. */
   leftSeq: number;
   /**
-   * The primary's latest `shared` response: in `epoch`, when this log ended at `lastSeq`, both matched
-   * through `throughSeq`.
+   * The primary's latest answer on how far its log matches this one: up to `throughSeq`. It was given in
+   * `epoch`, when this log ended at `lastSeq`.
    */
   shared: { epoch: number; lastSeq: number; throughSeq: number };
   unresolved: UnresolvedWrite[];
@@ -134,14 +137,17 @@ export interface Replica {
   /** Monotonic time at which the replica was last known to have all committed entries, or null if unknown. */
   freshAt: number | null;
   /**
-   * A commit position that the leader has announced but this replica has not reached yet, or 0 if there is
-   * none. `awaitedAt` is the time of the announcement.
+   * A commit position that the leader has announced and this replica has yet to store, or 0 if there is none.
+   * `awaitedAt` is the time at which the announcement arrived.
    */
   awaitedSeq: number;
   awaitedAt: number;
   /** Incremented whenever state that heartbeats report changes. */
   reportVersion: number;
-  /** True if the next flush must process this replica. */
+  /**
+   * True if this replica is listed in `ReplicaContext.dirty`, because it has entries to write or messages to
+   * send.
+   */
   isDirty: boolean;
   /** Callbacks to run once when the commit position next advances while this replica leads. */
   commitWaiters: (() => void)[];
@@ -205,7 +211,10 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
   };
 }
 
-/** Updates the staleness bound. Call this after receiving the leader's commit position. */
+/**
+ * Updates `freshAt`, from which the staleness of a follower's reads is computed. Call this after receiving
+ * the leader's commit position.
+ */
 export function recordLeaderCommit(replica: Replica, now: number): void {
   if (replica.awaitedSeq > 0) recordCaughtUp(replica);
   if (replica.awaitedSeq > 0) return;
@@ -251,8 +260,8 @@ export function releaseApplied({ receiver, log }: Replica): void {
 }
 
 /**
- * Reverts a replica to its durable state. Call this after a failed command, once all pending commands have
- * completed.
+ * Reverts a replica's memory to the state on disk. Call this after a log command has failed, once all its
+ * pending log commands have completed.
  */
 export function resetToDurable(replica: Replica): void {
   assert(replica.writesInFlight === 0, 'a replica must not be reset with log commands in flight');

@@ -30,12 +30,15 @@ const bytesPerTextCharacter = 32;
  * Largest value that is cached. Reading a larger one from the table costs little compared with sending it.
  */
 const valueBytesMax = 64 * 1024;
-/** Maximum fraction of the row budget that one value may use. */
+/** Maximum fraction of the memory for cached rows that one value may use. */
 const valueShareMax = 1 / 4;
 
-/** The rows cached by one leader. Those of an earlier leader may be stale. */
+/**
+ * The part of the row cache that belongs to one leader of one partition. A new leader gets a new, empty
+ * generation, because the rows that an earlier leader cached may be stale.
+ */
 export interface CacheGeneration {
-  /** Unique number of the generation. */
+  /** Unique number that separates this leader's cached versions from those of other leaders. */
   number: number;
   young: Map<string, HeldRow>;
   old: Map<string, HeldRow>;
@@ -49,9 +52,9 @@ interface HeldRow {
 export class RowCache {
   private readonly versions: VersionCache;
   private readonly rowBytesMax: number;
-  /** Generations that have rows in their young map. */
+  /** The cache generations (one per leader) whose `young` map contains rows. */
   private readonly withYoungRows = new Set<CacheGeneration>();
-  /** Generations that have rows in their old map. */
+  /** The cache generations (one per leader) whose `old` map contains rows. */
   private withOldRows: CacheGeneration[] = [];
   private youngBytes = 0;
   private generations = 0;
@@ -83,7 +86,10 @@ export class RowCache {
     if (rowIn(generation, key) !== undefined) this.putRow(generation, key, version === null ? null : row());
   }
 
-  /** Caches a row that was read from the table. The key must have no newer committed entry. */
+  /**
+   * Caches a row that was read from the table. The caller must ensure that the log has no newer committed
+   * entry for the key.
+   */
   read(generation: CacheGeneration, key: string, row: Row | null): void {
     if (row !== null && rowIn(generation, key)?.row === row) return;
     if (!this.putRow(generation, key, row)) this.versions.put(generation.number, key, row?.version ?? null);

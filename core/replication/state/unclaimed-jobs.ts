@@ -20,7 +20,10 @@ export class UnclaimedJobs {
   /** The keys of the jobs, as sorted `toKeyString` strings. */
   private free: string[] = [];
 
-  /** @param unread - The key from which the queue has not been read yet, or null if all of it has. */
+  /**
+   * @param unread - The first key of the part of the queue that is not cached, or null if the whole queue is
+   *   cached.
+   */
   constructor(
     private readonly queue: string,
     private unread: string | null = queue,
@@ -31,15 +34,16 @@ export class UnclaimedJobs {
   }
 
   /**
-   * The key from which the queue must be read to find its first unclaimed job, or null if no read is needed.
+   * The key from which the table must be read to find the queue's first unclaimed job, or null if the cache
+   * suffices.
    */
   get readFrom(): string | null {
     return this.free.length === 0 ? this.unread : null;
   }
 
   /**
-   * Caches the result of a read. `jobs` lists, in order, all unclaimed jobs between {@link readFrom} and
-   * `unread`.
+   * Caches the result of a table read that started at {@link readFrom} and stopped at `unread`. `jobs` lists
+   * all unclaimed jobs in that range, in key order.
    */
   found(jobs: string[], unread: string | null): void {
     this.free = jobs;
@@ -48,8 +52,8 @@ export class UnclaimedJobs {
   }
 
   /**
-   * Updates the cache for a put or delete. A claim entry rewrites the job before it writes the claim record,
-   * so the job ends up claimed.
+   * Updates the cached jobs after a put or delete of `key`. A claim first rewrites the job, which makes it
+   * unclaimed here, and then writes the claim record, which removes it from the cache.
    */
   wrote(key: string, isDelete: boolean): void {
     const isClaim = key.startsWith(claimRecordPrefix);
@@ -116,7 +120,7 @@ const maxQueues = 256;
 class QueueTails {
   private readonly numbers = new Map<string, number>();
 
-  /** Returns an upper bound for the job numbers in a queue, or undefined if the queue is not cached. */
+  /** Returns a number that no job number in the queue exceeds, or undefined if the queue is not cached. */
   of(queue: string): number | undefined {
     return this.numbers.get(queue);
   }
@@ -126,13 +130,16 @@ class QueueTails {
     if (this.numbers.size >= maxQueues) this.numbers.clear();
   }
 
-  /** Caches queues, given all of their job keys that can have a number above the current log position. */
+  /**
+   * Caches the last job number of each of `queues`. `keys` must include every job of these queues whose
+   * number can exceed the current log position.
+   */
   load(queues: readonly string[], keys: Iterable<string>): void {
     for (const queue of queues) this.numbers.set(queue, 0);
     for (const key of keys) this.observe(key);
   }
 
-  /** Raises the cached number if `key` is a job of a cached queue. */
+  /** If `key` is a job of a cached queue and has a higher number than the cached one, caches that number. */
   observe(key: string): void {
     const job = this.numbers.size === 0 ? null : parseJobKey(key);
     if (job !== null && job.number > (this.numbers.get(job.queue) ?? Infinity))

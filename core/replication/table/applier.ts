@@ -29,11 +29,14 @@ const pageBytesPerEntry = 12 * 1024;
 const clearlyEnough = 8;
 /** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
 const fullRetryMs = 200;
-/** Fractions of the apply lag limits at which a batch is started immediately. */
+/**
+ * Fractions of `maxApplyLagEntries` and `maxApplyLagBytes` at which entries are applied to the table
+ * immediately, without the batching delay.
+ */
 const gatheredShare = { entries: 1 / 3, bytes: 1 / 4 };
 /**
- * Fraction of `maxApplyLagEntries` that is released from memory per step. Releasing a whole batch would block
- * the event loop for tens of milliseconds.
+ * Fraction of `maxApplyLagEntries` that is released from memory at a time, after a batch was applied to the
+ * table. Releasing a whole batch would block the event loop for tens of milliseconds.
  */
 const finishedShare = 1 / 120;
 /**
@@ -51,7 +54,10 @@ interface Batch {
 /** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
 export class Applier {
   private isApplying = false;
-  /** The parts of the current batch that are applied but not yet released from memory. */
+  /**
+   * The entries of the current batch, by replica, that are applied to the table but not yet released from
+   * memory.
+   */
   private finishing: Batch[] = [];
   private readonly waiting = new Set<Replica>();
   private waitingSince = 0;
@@ -65,8 +71,8 @@ export class Applier {
   /** Number of entries in memory at the last measurement. */
   private entries = 0;
   /**
-   * Upper bound on the size of the entries in memory. It is exact after a count, and grows with each new
-   * entry.
+   * Upper bound on the total size of the log entries in memory. It is exact just after they were counted, and
+   * grows with each new entry.
    */
   private bytesAtMost = 0;
   private countedAt = -Infinity;
@@ -79,13 +85,14 @@ export class Applier {
     this.turns = new ApplySchedule(context.self.id, context.limits.applyDelayMs);
   }
 
-  /** True if some applied entries have not been released from memory yet. */
+  /** True if some entries that were applied to the table have not been released from memory yet. */
   get isFinishing(): boolean {
     return this.finishing.length > 0;
   }
 
   /**
-   * Schedules a replica for applying. Call this when its commit position or durable position has advanced.
+   * Schedules a replica's committed entries to be applied to the table. Call this when its commit position or
+   * durable position has advanced.
    */
   wake(replica: Replica): void {
     if (this.target(replica) <= replica.log.applyingSeq) return;
@@ -99,8 +106,8 @@ export class Applier {
   }
 
   /**
-   * Updates `context.lagging`, which limits the memory used by unapplied entries. Bytes are counted exactly
-   * only near a threshold.
+   * Measures the log entries that are in memory and not yet applied to the table, and sets `context.lagging`
+   * if there are too many. Their size is counted exactly only when it is near a limit.
    */
   measureLag(): void {
     const { context } = this;
@@ -239,7 +246,7 @@ export class Applier {
     });
   }
 
-  /** Reschedules a batch that the table rejected for lack of space. None of its entries were applied. */
+  /** Schedules a batch of entries again after the table rejected all of it for lack of disk space. */
   private requeue({ replica, entries, generation }: Batch): void {
     if (replica.tableGeneration !== generation) return;
     replica.log.revertApply(entries.length);
@@ -398,8 +405,8 @@ function connectedPeersSeq(replica: Replica, connected: ReadonlyMap<WorkerId, un
 }
 
 /**
- * Returns the checkpointed position or, if lower, that of the oldest snapshot transfer in progress, which
- * needs all entries after it.
+ * Returns the position after which log entries must never be compacted. That is the position of the last
+ * table checkpoint or, if lower, of the oldest snapshot that is being sent.
  */
 function pinnedSeq(replica: Replica): number {
   let least = replica.log.checkpointedSeq;

@@ -1,8 +1,8 @@
 /**
- * Staggers the applying of entries across workers, because it is expensive and not urgent. With three voters,
- * a write needs only one follower, so it stays fast as long as the workers are not slow at the same time. The
- * slots are spread evenly over the period by wall clock. Clock skew can make them coincide, which affects
- * only latency.
+ * Staggers the times at which workers apply log entries to their tables, because applying is expensive and
+ * not urgent. With three voters, a write needs only one follower, so it stays fast as long as the workers are
+ * not slow at the same time. Each worker has a time slot, and the slots are spread evenly over `applyDelayMs`
+ * by wall clock. Clock skew can make slots coincide, which affects only latency.
  */
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 

@@ -167,8 +167,8 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
 }
 
 /**
- * Adds a partition to the totals. `usable` is its number of reachable voters, or 0 if its reconfiguration is
- * stalled.
+ * Adds a partition to the cluster-wide totals. `usable` is the number of its voters that this worker can
+ * reach, or 0 if the partition's reconfiguration is stalled.
  */
 function countPartition(
   record: PartitionRecord,
