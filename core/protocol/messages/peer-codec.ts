@@ -6,6 +6,14 @@ import * as hot from './hot-path-codecs.js';
 import { peerMessageCodecs, type PeerMessage } from './peer-message.js';
 import { list, taggedUnion, type Codec } from '../wire/wire.js';
 
-export const peerMessageCodec: Codec<PeerMessage> = taggedUnion({ ...peerMessageCodecs, ...hot });
+export const peerMessageCodec: Codec<PeerMessage> = taggedUnion({
+  ...peerMessageCodecs,
+  append: hot.appendCodec,
+  ack: hot.ackCodec,
+  forwardWrite: hot.forwardWriteCodec,
+  writeReply: hot.writeReplyCodec,
+  forwardRead: hot.forwardReadCodec,
+  readReply: hot.readReplyCodec,
+});
 /** Codec for the payload of a frame between workers. */
 export const peerFrameCodec: Codec<PeerMessage[]> = list(peerMessageCodec, 65_536);

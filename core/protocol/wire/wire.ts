@@ -331,14 +331,14 @@ export function taggedUnion<V extends Record<string, Codec<object>>>(variants: V
       const code = codeOf.get(value.type as string);
       const codec = code === undefined ? undefined : codecs[code];
       if (code === undefined || codec === undefined)
-        throw new WireError(`unknown kind ${String(value.type)}`);
+        throw new WireError(`unknown message kind ${String(value.type)}`);
       u8.write(writer, code);
       codec.write(writer, value);
     },
     read(reader) {
       const code = u8.read(reader);
       const codec = codecs[code];
-      if (codec === undefined) throw new WireError(`unknown kind ${code}`);
+      if (codec === undefined) throw new WireError(`unknown message kind ${code}`);
       const value = codec.read(reader) as { type?: string };
       value.type ??= names[code] ?? '';
       return value as TaggedOf<V>;

@@ -3,7 +3,11 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { notAppliedReasons } from '../../../core/protocol/model/operation.js';
 import { peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
-import { referenceMessageCodec, type PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import {
+  peerMessageCodecs,
+  referenceMessageCodec,
+  type PeerMessage,
+} from '../../../core/protocol/messages/peer-message.js';
 import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
 
 const position = fc.maxSafeNat();
@@ -116,6 +120,11 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
       }),
     );
   });
+});
+
+it('the hand-optimized codecs replace message kinds and add none', () => {
+  const firstUnusedKind = Object.keys(peerMessageCodecs).length;
+  expect(() => decode(peerMessageCodec, Uint8Array.of(firstUnusedKind))).toThrow('unknown message kind');
 });
 
 /** Returns the decoded message, or `'refused'` if decoding throws a `WireError`. */
