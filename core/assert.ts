@@ -7,11 +7,11 @@
 /** A violated invariant. `details` is diagnostic data for the process log and is not shown to users. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
-  readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(message: string, details: Readonly<Record<string, unknown>> = {}) {
+  constructor(
+    message: string,
+    readonly details: Readonly<Record<string, unknown>> = {},
+  ) {
     super(message);
-    this.details = details;
   }
 }
 

@@ -23,6 +23,8 @@ export interface ErrorKind {
 
 const caller = { fault: 'caller', retryable: false, applied: 'nothing' } as const;
 const world = { fault: 'world', retryable: true, applied: 'nothing' } as const;
+/** The request may have been applied, so a plain retry could apply it twice. */
+const uncertain = { retryable: false, applied: 'unknown' } as const;
 
 export const errorKinds = {
   'malformed-request': { title: 'Malformed HTTP request', status: 400, ...caller },
@@ -53,13 +55,7 @@ export const errorKinds = {
   'uri-too-long': { title: 'URI too long', status: 414, ...caller },
   'unsupported-media-type': { title: 'Unsupported media type', status: 415, ...caller },
   'expectation-failed': { title: 'Unsupported Expect header', status: 417, ...caller },
-  'invalid-import': {
-    title: 'Import file is malformed or truncated',
-    status: 400,
-    fault: 'caller',
-    retryable: false,
-    applied: 'unknown',
-  },
+  'invalid-import': { title: 'Import file is malformed or truncated', status: 400, ...caller, ...uncertain },
   'idempotency-key-reused': {
     title: 'Idempotency key reused for a different request',
     status: 422,
@@ -69,33 +65,15 @@ export const errorKinds = {
   'rate-limited': { title: 'Rate limit exceeded', status: 429, ...world },
   'precondition-required': { title: 'Precondition required', status: 428, ...caller },
   'headers-too-large': { title: 'Request headers too large', status: 431, ...caller },
-  internal: {
-    title: 'Internal server error',
-    status: 500,
-    fault: 'program',
-    retryable: false,
-    applied: 'unknown',
-  },
+  internal: { title: 'Internal server error', status: 500, fault: 'program', ...uncertain },
   'not-implemented': { title: 'Unsupported transfer encoding', status: 501, ...caller },
   'upgrade-not-finalized': { title: 'Unavailable during the rollback window', status: 501, ...caller },
   'no-quorum': { title: 'Quorum unavailable', status: 503, ...world },
   'partition-moving': { title: 'Partition is being moved', status: 503, ...world },
   unavailable: { title: 'Service temporarily unavailable', status: 503, ...world },
   'policy-not-loaded': { title: 'Access policy not loaded', status: 503, ...world },
-  'import-interrupted': {
-    title: 'Import interrupted',
-    status: 503,
-    fault: 'world',
-    retryable: true,
-    applied: 'unknown',
-  },
-  'outcome-unknown': {
-    title: 'Request outcome unknown',
-    status: 504,
-    fault: 'world',
-    retryable: false,
-    applied: 'unknown',
-  },
+  'import-interrupted': { title: 'Import interrupted', status: 503, ...world, applied: 'unknown' },
+  'outcome-unknown': { title: 'Request outcome unknown', status: 504, ...world, ...uncertain },
   'http-version-not-supported': { title: 'HTTP version not supported', status: 505, ...caller },
   'disk-full': { title: 'Insufficient disk space', status: 507, ...world },
 } as const satisfies Record<string, ErrorKind>;

@@ -173,11 +173,7 @@ export function validateLimits(limits: Limits): string[] {
   // Keys and values must fit in a peer message.
   require(limits.maxKeyBytes <= keyBytesUpperBound, 'maxKeyBytes must be at most 1024');
   require(limits.maxValueBytes <= valueBytesUpperBound, 'maxValueBytes must be at most 16 MiB');
-  require(limits.maxUncommittedBytes >
-    2 * limits.maxValueBytes, 'maxUncommittedBytes must be more than twice maxValueBytes');
-  require(limits.maxSyncBytes >
-    2 * limits.maxValueBytes, 'maxSyncBytes must be more than twice maxValueBytes');
-  require(limits.maxPeerQueueBytes >
-    2 * limits.maxValueBytes, 'maxPeerQueueBytes must be more than twice maxValueBytes');
+  for (const name of ['maxUncommittedBytes', 'maxSyncBytes', 'maxPeerQueueBytes'] as const)
+    require(limits[name] > 2 * limits.maxValueBytes, `${name} must be more than twice maxValueBytes`);
   return problems;
 }

@@ -209,11 +209,11 @@ export const safetyRules = {
 export type SafetyRuleName = keyof typeof safetyRules;
 
 /** The disabled rules. Each predicate returns whether its rule is disabled at the current call site. */
-const broken = new Map<SafetyRuleName, () => boolean>();
+const disabledRules = new Map<SafetyRuleName, () => boolean>();
 
 /** Returns true unless a test has disabled the rule. */
 export function isRuleEnabled(rule: SafetyRuleName): boolean {
-  return broken.size === 0 || broken.get(rule)?.() !== true;
+  return disabledRules.size === 0 || disabledRules.get(rule)?.() !== true;
 }
 
 /**
@@ -221,10 +221,10 @@ export function isRuleEnabled(rule: SafetyRuleName): boolean {
  * only.
  */
 export function disableRule(rule: SafetyRuleName, isHere: () => boolean = () => true): void {
-  broken.set(rule, isHere);
+  disabledRules.set(rule, isHere);
 }
 
 /** Enables all rules again. For tests only. */
 export function enableAllRules(): void {
-  broken.clear();
+  disabledRules.clear();
 }

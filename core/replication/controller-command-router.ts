@@ -1,35 +1,14 @@
 /** Routes controller commands to the components of the replica state machine. */
 import type { ControlRequest } from '../protocol/messages/control-message.js';
-import type { PolicyReplicator } from './policy-replicator.js';
-import type { ReplicaContext } from './state/replica-context.js';
-import type { Fencing } from './roles/fencing.js';
-import type { Handover } from './roles/handover.js';
-import type { Heartbeat } from './heartbeat.js';
-import type { Leadership } from './roles/leadership.js';
-import type { RingReconciler } from './roles/ring-reconciler.js';
-import type { WriteBarrier } from './primary/write-barrier.js';
+import type { ReplicaComponents } from './replica-components.js';
 import { encodeRing } from '../protocol/wire/ring-codec.js';
 
-/** The components that handle controller commands. */
-interface CommandHandlers {
-  fencing: Fencing;
-  leadership: Leadership;
-  handover: Handover;
-  ringReconciler: RingReconciler;
-  heartbeat: Heartbeat;
-  writeBarrier: WriteBarrier;
-  access: PolicyReplicator;
-}
-
 export class ControllerCommandRouter {
-  constructor(
-    private readonly context: ReplicaContext,
-    private readonly handlers: CommandHandlers,
-  ) {}
+  constructor(private readonly components: ReplicaComponents) {}
 
   route(controller: string, request: ControlRequest): void {
-    const { context } = this;
-    const { fencing, leadership, handover, ringReconciler, heartbeat, writeBarrier, access } = this.handlers;
+    const { context, fencing, leadership, handover, ringReconciler, heartbeat, writeBarrier, access } =
+      this.components;
     const { storeId, bootCount } = context.self;
     switch (request.type) {
       case 'fence':
@@ -87,10 +66,8 @@ export class ControllerCommandRouter {
   }
 
   private sendRing(controller: string, requestId: number): void {
-    const { context } = this;
-    let highestEpoch = context.ring?.epochCounter ?? 0;
-    for (const replica of context.replicas.values())
-      highestEpoch = Math.max(highestEpoch, replica.promisedEpoch);
+    const { context } = this.components;
+    const { highestEpoch } = context;
     const payload = context.ring === null ? null : encodeRing(context.ring);
     const { storeId } = context.self;
     context.report(controller, { type: 'ringReply', requestId, storeId, highestEpoch, payload });

@@ -17,17 +17,12 @@ function isCaughtUp(replica: Replica, { synced, state, matchSeq }: FollowerProgr
 
 /** Builds the status of a replica that is reported to the controller. */
 export function buildReplicaReport(replica: Replica): ReplicaReport {
-  const serving = isServing(replica);
-  const followers = [];
-  for (const progress of replica.leader?.peers.values() ?? []) {
-    const lag = Math.max(0, replica.log.lastSeq - progress.matchSeq);
-    followers.push({
-      id: progress.id,
-      storeId: progress.storeId,
-      caughtUp: isCaughtUp(replica, progress),
-      lag,
-    });
-  }
+  const followers = Array.from(replica.leader?.peers.values() ?? [], (progress) => ({
+    id: progress.id,
+    storeId: progress.storeId,
+    caughtUp: isCaughtUp(replica, progress),
+    lag: Math.max(0, replica.log.lastSeq - progress.matchSeq),
+  }));
   return {
     partition: replica.partition,
     promisedEpoch: replica.promisedEpoch,
@@ -35,7 +30,7 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
     lastSeq: replica.log.durable.lastSeq,
     commitSeq: replica.log.commitSeq,
     appliedSeq: replica.log.appliedSeq,
-    serving,
+    serving: isServing(replica),
     followers,
     corrupt: replica.corrupt || replica.lostLog,
     copying: (replica.receiver?.snapshot ?? null) !== null,

@@ -6,25 +6,15 @@ import type { PeerBoot } from '../protocol/messages/log-command.js';
 import { maxEpochJump } from '../ring/epoch-bounds.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import type { PolicyReplicator } from './policy-replicator.js';
-import type { FollowerCatchUp } from './follower/catch-up.js';
-import type { Heartbeat } from './heartbeat.js';
 import { PeerFlowControl } from './primary/peer-flow-control.js';
-import type { SnapshotSender } from './primary/snapshot-sender.js';
-import type { ReplicaContext } from './state/replica-context.js';
+import type { ReplicaComponents } from './replica-components.js';
 import { isMember } from './non-member-filter.js';
 
 export class PeerConnections {
-  constructor(
-    private readonly context: ReplicaContext,
-    private readonly catchUp: FollowerCatchUp,
-    private readonly snapshots: SnapshotSender,
-    private readonly heartbeat: Heartbeat,
-    private readonly access: PolicyReplicator,
-  ) {}
+  constructor(private readonly components: ReplicaComponents) {}
 
   connected(run: PeerBoot): void {
-    const { context } = this;
+    const { context, heartbeat, access } = this.components;
     this.disconnected(run.id);
     const seen = context.peerBoots.of(run.id, run.storeId);
     const distrusted = isBootCountOutOfRange(run, seen);
@@ -36,7 +26,7 @@ export class PeerConnections {
     const peer = { run, isRemembered, lastSeenAt: context.now, clock, share, ...comparison, ...trust };
     context.peers.set(run.id, peer);
     context.writesScopedRecords = null;
-    this.heartbeat.reportToPeers();
+    heartbeat.reportToPeers();
     if (seen !== undefined) {
       const { storeId, bootCount, runId } = seen;
       context.send(run.id, { type: 'remembered', storeId, bootCount, runId });
@@ -45,7 +35,7 @@ export class PeerConnections {
       const { id: peer, bootCount } = run;
       return context.logThrottled('ignoring a peer with an out-of-range boot count', { peer, bootCount });
     }
-    this.access.announceToPeer(peer);
+    access.announceToPeer(peer);
     context.diskPressure.connected(run.id);
     context.send(run.id, { type: 'ringVersion', version: context.ring?.version ?? 0 });
     for (const replica of context.replicas.values()) {
@@ -57,18 +47,19 @@ export class PeerConnections {
   }
 
   disconnected(peer: WorkerId): void {
-    this.heartbeat.sendSoon();
-    if (!this.context.peers.delete(peer)) return;
-    for (const replica of this.context.replicas.values()) {
-      this.catchUp.disconnected(replica, peer);
+    const { context, heartbeat, catchUp, snapshots } = this.components;
+    heartbeat.sendSoon();
+    if (!context.peers.delete(peer)) return;
+    for (const replica of context.replicas.values()) {
+      catchUp.disconnected(replica, peer);
       const progress = replica.leader?.peers.get(peer);
       if (replica.leader === null || progress === undefined || progress.state === 'distrusted') continue;
-      this.snapshots.end(progress);
+      snapshots.end(progress);
       progress.state = 'unknown';
       if (isRuleEnabled('lease-ends-with-connection')) progress.leaseUntil = -Infinity;
       progress.nextSeq = progress.matchSeq + 1;
       progress.syncNumber += 1;
-      this.context.changed(replica);
+      context.changed(replica);
     }
   }
 }

@@ -3,40 +3,22 @@ import type { PeerMessage, PeerMessageOf } from '../protocol/messages/peer-messa
 import { encodeRing } from '../protocol/wire/ring-codec.js';
 import { detectStaleDisk } from '../protocol/model/boot-history.js';
 import type { WorkerId } from '../ring/ring-record.js';
-import type { PolicyReplicator } from './policy-replicator.js';
+import type { ReplicaComponents } from './replica-components.js';
 import type { ReplicaContext } from './state/replica-context.js';
-import type { SnapshotSender } from './primary/snapshot-sender.js';
-import type { LogReceiver } from './follower/log-receiver.js';
-import type { Handover } from './roles/handover.js';
-import type { FollowerCatchUp } from './follower/catch-up.js';
-import type { LogSender } from './primary/log-sender.js';
-import type { RingReconciler } from './roles/ring-reconciler.js';
-import type { LogReconciler } from './primary/log-reconciler.js';
-
-/** The components that handle peer messages. */
-export interface PeerMessageHandlers {
-  logReceiver: LogReceiver;
-  catchUp: FollowerCatchUp;
-  logSender: LogSender;
-  logReconciler: LogReconciler;
-  snapshots: SnapshotSender;
-  handover: Handover;
-  ringReconciler: RingReconciler;
-  access: PolicyReplicator;
-}
 
 export class PeerMessageRouter {
-  constructor(
-    private readonly context: ReplicaContext,
-    private readonly handlers: PeerMessageHandlers,
-  ) {}
+  private readonly context: ReplicaContext;
+
+  constructor(private readonly components: ReplicaComponents) {
+    this.context = components.context;
+  }
 
   route(from: WorkerId, message: PeerMessage): void {
     switch (message.type) {
       case 'append':
         this.recordBoot(from);
         if (!this.context.isPartition(message.partition)) return;
-        return this.handlers.logReceiver.append(from, message);
+        return this.components.logReceiver.append(from, message);
       case 'ack':
         this.recordBoot(from);
         return this.toLeader(from, message);
@@ -48,27 +30,28 @@ export class PeerMessageRouter {
   /** Handles all messages except `append` and `ack`, which are on the path of every write. */
   private routeInfrequent(from: WorkerId, message: Exclude<PeerMessage, { type: 'append' | 'ack' }>): void {
     if ('partition' in message && !this.context.isPartition(message.partition)) return;
+    const { logReceiver, catchUp, logReconciler, ringReconciler, access } = this.components;
     switch (message.type) {
       case 'releaseLeases':
-        return this.handlers.logReceiver.releaseLeases(message);
+        return logReceiver.releaseLeases(message);
       case 'lostEntries':
-        return this.handlers.logReceiver.lostEntries(message);
+        return logReceiver.lostEntries(message);
       case 'sync':
-        return this.handlers.catchUp.sync(from, message);
+        return catchUp.sync(from, message);
       case 'leftOut': {
         const replica = this.context.replicas.get(message.partition);
         if (replica?.leader?.active !== true || replica.leader.epoch !== message.epoch) return;
-        return this.handlers.logReconciler.compare(from, message, replica);
+        return logReconciler.compare(from, message, replica);
       }
       case 'shared':
-        this.handlers.catchUp.shared(from, message);
-        return this.handlers.ringReconciler.shared(from, message);
+        catchUp.shared(from, message);
+        return ringReconciler.shared(from, message);
       case 'snapshotOffer':
-        return this.handlers.catchUp.snapshotOffer(from, message);
+        return catchUp.snapshotOffer(from, message);
       case 'snapshotChunk':
-        return this.handlers.catchUp.snapshotChunk(from, message);
+        return catchUp.snapshotChunk(from, message);
       case 'snapshotEnd':
-        return this.handlers.catchUp.snapshotEnd(from, message);
+        return catchUp.snapshotEnd(from, message);
       case 'refusal':
       case 'report':
       case 'snapshotPull':
@@ -80,21 +63,21 @@ export class PeerMessageRouter {
         return this.context.send(from, { type: 'ring', payload: encodeRing(ring) });
       }
       case 'ring':
-        return this.handlers.ringReconciler.offer(message.payload, 'peer');
+        return ringReconciler.offer(message.payload, 'peer');
       case 'disk':
         return this.context.diskPressure.handleAnnouncement(from, message.full);
       case 'remembered':
         this.context.eligibility.remembered(from, message);
-        return this.handlers.ringReconciler.reviewAll();
+        return ringReconciler.reviewAll();
       case 'accessVersion':
-        return this.handlers.access.handleAnnouncement(from, message.version);
+        return access.handleAnnouncement(from, message.version);
       case 'access':
-        return this.handlers.access.offer(message, 'peer');
+        return access.offer(message, 'peer');
       case 'ownStore':
         return this.compare(from, message);
       case 'compared':
         this.context.eligibility.comparedByPeer(from, message);
-        return this.handlers.ringReconciler.reviewAll();
+        return ringReconciler.reviewAll();
       default:
         return undefined;
     }
@@ -107,14 +90,14 @@ export class PeerMessageRouter {
     const replica = this.context.replicas.get(message.partition);
     const leader = replica?.leader ?? null;
     if (replica === undefined || leader?.epoch !== message.epoch) return;
-    const progress = this.handlers.logSender.progressOf(from, leader);
+    const { logSender, logReconciler, snapshots, handover } = this.components;
+    const progress = logSender.progressOf(from, leader);
     if (progress === null) return;
-    if (message.type === 'ack') this.handlers.logSender.ack(message, replica, leader, progress);
-    else if (message.type === 'refusal') this.handlers.logSender.refusal(message, replica, leader, progress);
-    else if (message.type === 'report')
-      this.handlers.logReconciler.report(message, replica, leader, progress);
-    else this.handlers.snapshots.pull(message, replica, leader, progress);
-    if (leader.pause !== null) this.handlers.handover.reportIfCaughtUp(replica, leader, leader.pause);
+    if (message.type === 'ack') logSender.ack(message, replica, leader, progress);
+    else if (message.type === 'refusal') logSender.refusal(message, replica, leader, progress);
+    else if (message.type === 'report') logReconciler.report(message, replica, leader, progress);
+    else snapshots.pull(message, leader, progress);
+    if (leader.pause !== null) handover.reportIfCaughtUp(replica, leader, leader.pause);
   }
 
   /**

@@ -31,14 +31,17 @@ import { QueueReader } from './primary/queue-reads.js';
 import type { RangeCallback } from './primary/range-reads.js';
 import type { ReadMode } from './primary/read-lease.js';
 import type { StoredWriteState } from './primary/writes.js';
-import { ReplicaComponents } from './replica-components.js';
+import { ControllerCommandRouter } from './controller-command-router.js';
+import { PeerConnections } from './peer-connections.js';
+import { PeerMessageRouter } from './peer-message-router.js';
+import { createReplicaComponents, type ReplicaComponents } from './replica-components.js';
 import { ReplicaTimers } from './replica-timers.js';
-import { ReplicaContext, type ClockReading, type LocalIdentity } from './state/replica-context.js';
+import { ReplicaContext, type ClockReading } from './state/replica-context.js';
 import type { DiskSpace } from './state/disk-pressure.js';
 import type { Effect, ReadCallback, WriteCallback } from './state/effect.js';
 import { advanceUptime, resetLogTimeFromEntry, resetLogTime, nextLogTime } from './state/log-time.js';
 import type { ReplicaStats } from './state/replica-stats.js';
-import { recoveredReplica } from './state/replica.js';
+import { recoveredReplica, type Replica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
 import { isAllowedFromNonMember } from './non-member-filter.js';
 
@@ -65,6 +68,9 @@ export interface ReplicaMachineOptions {
   queuedTo?: (peer: WorkerId) => number;
 }
 
+type RefusalCallback = (refusal: NotApplied) => void;
+type LeadingReplica = Replica & { leader: NonNullable<Replica['leader']> };
+
 /** The deterministic state machine that makes all replication decisions of a worker. */
 export class ReplicaMachine {
   readonly context: ReplicaContext;
@@ -75,23 +81,23 @@ export class ReplicaMachine {
   readonly queues: QueueReader;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
+  private readonly peerRouter: PeerMessageRouter;
+  private readonly peerConnections: PeerConnections;
+  private readonly controllerRouter: ControllerCommandRouter;
 
   constructor(options: ReplicaMachineOptions) {
-    const { recovered, limits } = options;
-    const self: LocalIdentity = {
-      id: options.id,
-      storeId: recovered.storeId,
-      bootCount: recovered.bootCount,
-      runId: options.runId,
-    };
-    const { clusterId, checksum, stats } = options;
+    const { id, runId, clusterId, recovered, limits, checksum, stats } = options;
+    const self = { id, storeId: recovered.storeId, bootCount: recovered.bootCount, runId };
     const context = new ReplicaContext(self, clusterId, limits, checksum, stats, options.position);
     this.context = context;
     this.queues = new QueueReader(context);
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
     context.rejectedConfiguration = options.rejectedConfiguration ?? null;
-    this.components = new ReplicaComponents(context);
+    this.components = createReplicaComponents(context);
+    this.peerRouter = new PeerMessageRouter(this.components);
+    this.peerConnections = new PeerConnections(this.components);
+    this.controllerRouter = new ControllerCommandRouter(this.components);
     this.ticks = new ReplicaTimers(this.components);
     if (options.heldAccess !== undefined) this.components.access.open(options.heldAccess);
     for (const found of recovered.replicas) context.replicas.set(found.partition, recoveredReplica(found));
@@ -128,9 +134,7 @@ export class ReplicaMachine {
 
   /** Runs the `done` callback of a completed effect. */
   resume(at: ClockReading, run: () => void): Effect[] {
-    if (!this.begin(at)) return [];
-    run();
-    return this.end();
+    return this.step(at, run);
   }
 
   /** True if writes are paused for a consistent cut. See {@link waitForWrites}. */
@@ -155,13 +159,22 @@ export class ReplicaMachine {
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    const refusal = checkCanServe(replica, epoch);
-    if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
-    else this.components.writes.write(replica, operation, stored, done);
+    if (this.admit(replica, epoch, done)) this.components.writes.write(replica, operation, stored, done);
     return this.end();
   }
 
-  private refuse(done: (refusal: NotApplied) => void, refusal: NotApplied): void {
+  /** Returns whether `replica` is the serving primary in `epoch`. If it is not, rejects the request. */
+  private admit(
+    replica: Replica | undefined,
+    epoch: number,
+    done: RefusalCallback,
+  ): replica is LeadingReplica {
+    const refusal = checkCanServe(replica, epoch);
+    if (refusal !== null) this.refuse(done, refusal);
+    return refusal === null;
+  }
+
+  private refuse(done: RefusalCallback, refusal: NotApplied): void {
     this.context.answer(() => done(refusal));
   }
 
@@ -176,9 +189,7 @@ export class ReplicaMachine {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined || !this.components.reads.readAsReplica(replica, operation, row, done)) {
-      const refusal = checkCanServe(replica, epoch);
-      if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
-      else this.components.reads.read(replica, operation, row, done);
+      if (this.admit(replica, epoch, done)) this.components.reads.read(replica, operation, row, done);
     }
     return this.end();
   }
@@ -195,9 +206,7 @@ export class ReplicaMachine {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined || !this.components.rangeReads.readAsReplica(replica, read, table, done)) {
-      const refusal = checkCanServe(replica, epoch);
-      if (refusal !== null || replica === undefined) this.refuse(done, refusal ?? unservable);
-      else this.components.rangeReads.read(replica, read, table, done);
+      if (this.admit(replica, epoch, done)) this.components.rangeReads.read(replica, read, table, done);
     }
     return this.end();
   }
@@ -211,11 +220,8 @@ export class ReplicaMachine {
   ): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    const refusal = checkCanServe(replica, epoch);
-    const leader = replica?.leader ?? null;
-    if (refusal !== null || replica === undefined || leader === null)
-      this.refuse(done, refusal ?? unservable);
-    else this.components.changeReads.read(replica, leader, read, done);
+    if (this.admit(replica, epoch, done))
+      this.components.changeReads.read(replica, replica.leader, read, done);
     return this.end();
   }
 
@@ -248,11 +254,11 @@ export class ReplicaMachine {
   }
 
   peerConnected(at: ClockReading, run: PeerBoot): Effect[] {
-    return this.step(at, () => this.components.peerConnections.connected(run));
+    return this.step(at, () => this.peerConnections.connected(run));
   }
 
   peerDisconnected(at: ClockReading, peer: WorkerId): Effect[] {
-    return this.step(at, () => this.components.peerConnections.disconnected(peer));
+    return this.step(at, () => this.peerConnections.disconnected(peer));
   }
 
   peerMessages(at: ClockReading, from: WorkerId, messages: readonly PeerMessage[]): Effect[] {
@@ -265,7 +271,7 @@ export class ReplicaMachine {
         if (peer.distrusted && message.type !== 'remembered') continue;
         if (!peer.isMember && !isAllowedFromNonMember(this.context, peer, message)) continue;
         if (message.type === 'append') this.components.clocks.observePeerTime(peer.clock, message.sentAt);
-        this.components.peerDispatch.route(from, message);
+        this.peerRouter.route(from, message);
       }
     }
     return this.end();
@@ -288,13 +294,11 @@ export class ReplicaMachine {
   }
 
   controllerDisconnected(at: ClockReading, controller: string): Effect[] {
-    return this.step(at, () => {
-      this.context.controllers.delete(controller);
-    });
+    return this.step(at, () => this.context.controllers.delete(controller));
   }
 
   controllerRequest(at: ClockReading, controller: string, request: ControlRequest): Effect[] {
-    return this.step(at, () => this.components.controllerRequests.route(controller, request));
+    return this.step(at, () => this.controllerRouter.route(controller, request));
   }
 
   checkpointed(at: ClockReading, positions: { partition: number; seq: number }[]): Effect[] {
@@ -369,7 +373,7 @@ export class ReplicaMachine {
     const { context } = this;
     if (context.stopped) return false;
     advanceUptime(context, at.now);
-    context.earlier = context.now;
+    context.previousStepAt = context.now;
     context.now = at.now;
     context.wall = at.wall;
     this.ticks.wake();

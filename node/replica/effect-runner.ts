@@ -97,38 +97,36 @@ export class EffectRunner {
     }
   }
 
+  /** Returns a callback that passes an effect's result to `done`, as a step of the state machine. */
+  private resuming<T>(done: (result: T) => void): (result: T) => void {
+    return (result) => this.handlers.resume(() => done(result));
+  }
+
   private executeOnDisk(effect: DiskEffect): void {
     const { log, table } = this.options;
     const { resume, applied } = this.handlers;
     switch (effect.type) {
-      case 'readLog': {
-        const { partition, fromSeq, bytesMax } = effect;
-        return log.read(partition, fromSeq, bytesMax, (entries) => resume(() => effect.done(entries)));
-      }
-      case 'apply': {
+      case 'readLog':
+        return log.read(effect.partition, effect.fromSeq, effect.bytesMax, this.resuming(effect.done));
+      case 'apply':
         return table.apply(effect.batches, effect.dataFormat, (outcome) => {
           if (outcome === 'applied') applied();
           resume(() => effect.done(outcome));
         });
-      }
       case 'openSnapshot':
-        return table.openSnapshot(effect.partition, (snapshot) => resume(() => effect.done(snapshot)));
+        return table.openSnapshot(effect.partition, this.resuming(effect.done));
       case 'readSnapshot':
-        return table.readSnapshot(effect.handle, effect.bytesMax, (chunk) =>
-          resume(() => effect.done(chunk)),
-        );
+        return table.readSnapshot(effect.handle, effect.bytesMax, this.resuming(effect.done));
       case 'closeSnapshot':
         return table.closeSnapshot(effect.handle);
       case 'stage':
-        return table.stage(effect.partition, effect.stage, (outcome) => resume(() => effect.done(outcome)));
+        return table.stage(effect.partition, effect.stage, this.resuming(effect.done));
       case 'installSnapshot':
-        return table.installSnapshot(effect.partition, effect.number, (time) =>
-          resume(() => effect.done(time)),
-        );
+        return table.installSnapshot(effect.partition, effect.number, this.resuming(effect.done));
       case 'drop':
         return table.drop(effect.partition, () => resume(effect.done));
       case 'keepAccess':
-        return this.options.access?.save(effect.policy, (isGood) => resume(() => effect.done(isGood)));
+        return this.options.access?.save(effect.policy, this.resuming(effect.done));
       case 'adoptAccess':
         return this.options.access?.adopt(effect.policy);
       case 'deleteQuarantined':

@@ -3,13 +3,7 @@
  * table lookup costs more than all other work that a primary does for an operation.
  */
 import { valueBytesUpperBound } from '../../core/limits.js';
-import type {
-  Operation,
-  ReadOperation,
-  Row,
-  Version,
-  WriteOperation,
-} from '../../core/protocol/model/operation.js';
+import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
 import { findKeyChange } from '../../core/protocol/wire/entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
@@ -24,10 +18,10 @@ import {
 } from '../../core/protocol/model/transaction.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { ReplicaMachine } from '../../core/replication/replica-machine.js';
+import type { StoredRows } from '../../core/replication/primary/transactions.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
 import type { Table } from '../ports.js';
 import { attemptsKey } from '../../core/protocol/model/job-records.js';
-import type { KeyRange } from '../../core/protocol/model/key-range.js';
 
 /**
  * Maximum total size of the stored values that one client transaction may load, in bytes. They are loaded
@@ -59,7 +53,7 @@ export class KeyLookup {
       const known = this.machine.known(partition, operation, true);
       if (known !== undefined && (known.row !== null || known.version === null)) return known.row;
     }
-    return this.rowInTable(partition, operation);
+    return this.rowInTable(partition, operation.key);
   }
 
   /**
@@ -70,7 +64,7 @@ export class KeyLookup {
     const known = this.machine.known(partition, operation, false);
     if (known !== undefined) return known.version;
     if (operation.precondition.type !== 'none') {
-      const row = this.rowInTable(partition, operation);
+      const row = this.rowInTable(partition, operation.key);
       return row === 'corrupt' ? row : (row?.version ?? null);
     }
     const found = this.table.has(partition, operation.key);
@@ -115,10 +109,7 @@ export class KeyLookup {
    * @returns Null if the transaction is malformed or has keys of other partitions. `long` if the search for
    *   an unclaimed job reached its limit, in which case a retry continues it.
    */
-  transactionRows(
-    partition: number,
-    operation: WriteOperation,
-  ): Map<string, Row | null> | null | 'corrupt' | 'long' {
+  transactionRows(partition: number, operation: WriteOperation): StoredRows | null | 'corrupt' | 'long' {
     const transaction = tryDecodeTransaction(operation);
     const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
     if (transaction === null) return null;
@@ -134,9 +125,7 @@ export class KeyLookup {
       const text = toKeyString(key);
       let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
       if (row === undefined)
-        row = needed.has(text)
-          ? this.rowInTable(partition, { ...operation, key })
-          : this.existence(partition, key);
+        row = needed.has(text) ? this.rowInTable(partition, key) : this.existence(partition, key);
       if (row === 'corrupt') return row;
       rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
@@ -148,7 +137,7 @@ export class KeyLookup {
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
     // The expiry record of a dependent key references its owner, which the transaction may be deleting.
     for (const key of observedKeys(transaction).map(expiryRecordKey)) {
-      const row = rows.get(toKeyString(key)) ?? this.rowInTable(partition, { ...operation, key });
+      const row = rows.get(toKeyString(key)) ?? this.rowInTable(partition, key);
       if (row === 'corrupt') return row;
       rows.set(toKeyString(key), row);
     }
@@ -190,12 +179,13 @@ export class KeyLookup {
    */
   private existence(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const found = this.table.has(partition, key);
-    if (found === 'corrupt') this.foundCorruption(partition);
-    if (found === 'corrupt' || !found) return found === 'corrupt' ? found : null;
-    return { version: placeholderVersion, contentType: '', value: noValue };
+    if (found !== 'corrupt')
+      return found ? { version: placeholderVersion, contentType: '', value: noValue } : null;
+    this.foundCorruption(partition);
+    return found;
   }
 
-  private rowInTable(partition: number, { key }: Operation): Row | null | 'corrupt' {
+  private rowInTable(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const row = this.table.get(partition, key);
     if (row === 'corrupt') this.foundCorruption(partition);
     return row;
@@ -220,17 +210,13 @@ function expiringKeys({ operations }: Transaction): Set<string> {
 /** Returns the keys for which a transaction needs the row itself, not only its existence. */
 function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
   const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
-  const items = [...conditions, ...operations.filter(isRead)];
-  const expiryKeys = operations.filter(isRead).flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
-  const owners = operations.flatMap(({ type, key, value }) =>
-    type === 'tie' ? keysToAttachDependent(key, value) : [],
-  );
+  const reading = operations.filter(isRead);
+  const ownKeys = [...conditions, ...reading].map(({ key }) => key);
+  const expiryKeys = reading.flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
+  const ties = operations.filter(({ type }) => type === 'tie');
+  const owners = ties.flatMap(({ key, value }) => keysToAttachDependent(key, value));
   const jobRecords = operations.flatMap(keysOfJobOperation);
-  return new Set(
-    [...items.map(({ key }) => key), ...expiryKeys, ...owners, ...jobs, ...jobRecords, ...reads].map(
-      toKeyString,
-    ),
-  );
+  return new Set([...ownKeys, ...expiryKeys, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString));
 }
 
 const jobsPerRead = 256;
@@ -296,14 +282,10 @@ class QueueLookup {
     for (let reads = 0; reads < maxReadsPerIteration; reads += 1) {
       const range = queues.unread(partition, queue);
       if (range === null) return 'found';
-      const jobs = this.table.readRange(partition, {
-        ...readDefaults,
-        range,
-        wanted: 'keys',
-        limit: jobsPerRead,
-      });
+      const jobsRead = { ...readDefaults, range, wanted: 'keys', limit: jobsPerRead } as const;
+      const jobs = this.table.readRange(partition, jobsRead);
       if (jobs === 'corrupt') return jobs;
-      const claimRange: KeyRange = claimRecordRange(range.start, jobs.next ?? range.end);
+      const claimRange = claimRecordRange({ start: range.start, end: jobs.next ?? range.end });
       const read = { ...readDefaults, range: claimRange, wanted: 'values', limit: claimsPerRead } as const;
       const claims = this.table.readRange(partition, read);
       if (claims === 'corrupt') return claims;

@@ -238,11 +238,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
 
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
-    const { largeReads } = this;
-    if (
-      largeReads.isSpent &&
-      this.options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes
-    )
+    const { largeReads, options } = this;
+    if (largeReads.isSpent && options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes)
       return largeReads.wait(() => this.read(partition, epoch, operation, done));
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corrupt);

@@ -7,7 +7,7 @@
  *
  * `StreamHandler.closed` is then called once with the reason.
  */
-import { messageBytesMax } from '../../core/protocol/messages/peer-message.js';
+import { messageBytesMax } from '../../core/protocol/wire/message-fields.js';
 import { WireError, type Codec } from '../../core/protocol/wire/wire.js';
 import { receiveBytes } from '../shared-read-buffer.js';
 import { BulkSendQueue } from './bulk-queue.js';

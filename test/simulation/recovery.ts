@@ -89,7 +89,7 @@ export function describeReplicas(world: World): string[] {
   return world.nodes.flatMap(({ id, run }) =>
     (run?.worker.inspect() ?? []).map((replica) => {
       const shown = JSON.stringify(replica, (key, value: unknown) => {
-        if (key === 'tail' || key === 'gathered' || key === 'rows') return undefined;
+        if (key === 'tail' || key === 'buffered' || key === 'rows') return undefined;
         return value instanceof Map ? [...(value as Map<unknown, unknown>).values()] : value;
       });
       return `${id} ${shown}`;

@@ -6,7 +6,7 @@ import {
   detailTextCodec,
   entryBytesCodec,
   optionalVersionCodec,
-  partitionCodec,
+  partitionList,
   versionCodec,
 } from '../wire/message-fields.js';
 import type { Entry } from '../wire/entry.js';
@@ -35,14 +35,9 @@ export type ChangesOutcome =
   | { type: 'gone' }
   | NotApplied;
 
-const partitionsMax = 65_536;
-
 /** Codec for a request to read changes from several partitions on one worker. */
 export const changesRequestCodec = struct({
-  partitions: list(
-    struct({ partition: partitionCodec, epoch: positionCodec, after: optionalVersionCodec }),
-    partitionsMax,
-  ),
+  partitions: partitionList({ epoch: positionCodec, after: optionalVersionCodec }),
   bytesMax: u32,
   /** Maximum time to wait for a new entry, in milliseconds. */
   waitMs: u32,
@@ -51,16 +46,12 @@ export type ChangesRequest = Decoded<typeof changesRequestCodec>;
 
 /** Codec for the response to a changes request. Partitions without changes are omitted. */
 export const changesResponseCodec = struct({
-  parts: list(
-    struct({
-      partition: partitionCodec,
-      state: stringEnum(['found', 'gone', 'refused']),
-      entries: list(entryBytesCodec, 65_536),
-      through: versionCodec,
-      detail: detailTextCodec,
-    }),
-    partitionsMax,
-  ),
+  parts: partitionList({
+    state: stringEnum(['found', 'gone', 'refused']),
+    entries: list(entryBytesCodec, 65_536),
+    through: versionCodec,
+    detail: detailTextCodec,
+  }),
   ringVersion: positionCodec,
 });
 export type ChangesResponse = Decoded<typeof changesResponseCodec>;

@@ -14,7 +14,14 @@ import { keyRestoreCommandCodec, keyRestoreReportCodec } from '../../backup/key-
 import { maxRecordedDataLosses } from '../../ring/ring-metadata.js';
 import { serializedPolicyCodec } from './access-policy-message.js';
 import { configurationKinds } from '../model/configuration-kind.js';
-import { identifierCodec, messageBytesMax, bootHistoryCodec } from '../wire/message-fields.js';
+import {
+  bootFields,
+  bootHistoryCodec,
+  identifierCodec,
+  maxPartitionsPerMessage,
+  messageBytesMax,
+  partitionList,
+} from '../wire/message-fields.js';
 import {
   ascii,
   boolean,
@@ -31,12 +38,10 @@ import {
   type Decoded,
 } from '../wire/wire.js';
 
-const partitionsMax = 65_536;
 /** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
 export const maxReportedQuarantines = 64;
-const identity = struct({ id: identifierCodec, storeId: identifierCodec });
-/** The fields that identify one boot (process start) of a worker's local store. */
-const boot = { storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec };
+const identityFields = { id: identifierCodec, storeId: identifierCodec };
+const identity = struct(identityFields);
 
 /** Codec for the ring configuration. */
 export const ringRecordCodec = struct({
@@ -61,11 +66,11 @@ export const ringRecordCodec = struct({
     struct({
       epoch: positionCodec,
       attempt: positionCodec,
-      primary: struct({ id: identifierCodec, storeId: identifierCodec, bootCount: positionCodec }),
+      primary: struct({ ...identityFields, bootCount: positionCodec }),
       voters: list(identity, 15),
       learners: list(identity, 15),
     }),
-    partitionsMax,
+    maxPartitionsPerMessage,
   ),
 });
 
@@ -77,7 +82,7 @@ const fence = struct({
   requestId: positionCodec,
   ringVersion: positionCodec,
   epoch: positionCodec,
-  partitions: list(u16, partitionsMax),
+  partitions: list(u16, maxPartitionsPerMessage),
 });
 
 /**
@@ -89,15 +94,7 @@ const lead = struct({
   requestId: positionCodec,
   epoch: positionCodec,
   storeId: identifierCodec,
-  items: list(
-    struct({
-      partition: u16,
-      syncedEpoch: positionCodec,
-      lastSeq: positionCodec,
-      voters: list(identity, 15),
-    }),
-    partitionsMax,
-  ),
+  items: partitionList({ syncedEpoch: positionCodec, lastSeq: positionCodec, voters: list(identity, 15) }),
 });
 
 /**
@@ -106,10 +103,10 @@ const lead = struct({
  */
 const pauseWrites = struct({
   requestId: positionCodec,
-  items: list(struct({ partition: u16, epoch: positionCodec, target: identity }), partitionsMax),
+  items: partitionList({ epoch: positionCodec, target: identity }),
 });
 /** Aborts a primary handover and resumes writes. */
-const resumeWrites = struct({ items: list(struct({ partition: u16, epoch: positionCodec }), partitionsMax) });
+const resumeWrites = struct({ items: partitionList({ epoch: positionCodec }) });
 
 const ring = struct({ payload: bytes(messageBytesMax) });
 const probe = struct({ nonce: positionCodec });
@@ -145,7 +142,7 @@ const quarantine = struct({ storeId: identifierCodec, runId: identifierCodec, re
 const remove = struct({
   storeId: identifierCodec,
   runId: identifierCodec,
-  items: list(struct({ partition: u16, epoch: positionCodec }), partitionsMax),
+  items: partitionList({ epoch: positionCodec }),
 });
 
 /**
@@ -160,7 +157,7 @@ const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCo
  * later data is lost.
  */
 const trustBoots = struct({
-  stores: list(struct({ id: identifierCodec, ...boot, position: positionCodec }), 1_024),
+  stores: list(struct({ id: identifierCodec, ...bootFields, position: positionCodec }), 1_024),
 });
 
 /** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
@@ -210,10 +207,7 @@ export const replicaReportCodec = struct({
    * On a leader, the other voters and learners. `caughtUp` means that the replica is synced in the leader's
    * epoch and has only a small lag.
    */
-  followers: list(
-    struct({ id: identifierCodec, storeId: identifierCodec, caughtUp: boolean, lag: positionCodec }),
-    32,
-  ),
+  followers: list(struct({ ...identityFields, caughtUp: boolean, lag: positionCodec }), 32),
   /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
   corrupt: boolean,
   /** True if the replica is receiving a snapshot. */
@@ -222,16 +216,16 @@ export const replicaReportCodec = struct({
 export type ReplicaReport = Decoded<typeof replicaReportCodec>;
 
 const heartbeat = struct({
-  ...boot,
+  ...bootFields,
   ringVersion: positionCodec,
   /**
    * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
    * previous heartbeat on this connection.
    */
   full: boolean,
-  replicas: list(replicaReportCodec, partitionsMax),
+  replicas: list(replicaReportCodec, maxPartitionsPerMessage),
   /** Partitions whose replicas were deleted since the previous heartbeat. */
-  deleted: list(u16, partitionsMax),
+  deleted: list(u16, maxPartitionsPerMessage),
   peers: list(struct({ id: identifierCodec, connected: boolean, silentMs: timeCodec }), 1_024),
   /** True if the worker is shutting down and requests a handover of its primaries. */
   leaving: boolean,
@@ -243,7 +237,7 @@ const heartbeat = struct({
  * heartbeat when it has changed.
  */
 const store = struct({
-  ...boot,
+  ...bootFields,
   /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
   home: identifierCodec,
   /**
@@ -273,30 +267,23 @@ const store = struct({
 const fenced = struct({
   requestId: positionCodec,
   epoch: positionCodec,
-  ...boot,
+  ...bootFields,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
   /** The latest boot that this worker has recorded for each local store of each peer. */
-  peerRuns: list(struct({ id: identifierCodec, ...boot }), 4_096),
-  items: list(
-    struct({
-      partition: u16,
-      /**
-       * The highest epoch that the replica has promised. If it is above the requested epoch, the fence
-       * request failed for this partition.
-       */
-      promisedEpoch: positionCodec,
-      syncedEpoch: positionCodec,
-      lastSeq: positionCodec,
-      commitSeq: positionCodec,
-      /** The positions that peers have acknowledged as durable. */
-      acks: list(
-        struct({ id: identifierCodec, storeId: identifierCodec, epoch: positionCodec, seq: positionCodec }),
-        32,
-      ),
-    }),
-    partitionsMax,
-  ),
+  peerRuns: list(struct({ id: identifierCodec, ...bootFields }), 4_096),
+  items: partitionList({
+    /**
+     * The highest epoch that the replica has promised. If it is above the requested epoch, the fence
+     * request failed for this partition.
+     */
+    promisedEpoch: positionCodec,
+    syncedEpoch: positionCodec,
+    lastSeq: positionCodec,
+    commitSeq: positionCodec,
+    /** The positions that peers have acknowledged as durable. */
+    acks: list(struct({ ...identityFields, epoch: positionCodec, seq: positionCodec }), 32),
+  }),
 });
 
 /**
@@ -307,24 +294,20 @@ const leading = struct({
   epoch: positionCodec,
   storeId: identifierCodec,
   bootCount: positionCodec,
-  items: list(
-    struct({
-      partition: u16,
-      /**
-       * Why this replica cannot lead, or '' if it can. After a rejection, the controller must select a leader
-       * again.
-       */
-      refused: ascii(128),
-      /** The voters that are synced with the leader, including the leader itself. */
-      synced: list(identity, 32),
-      /**
-       * Progress counter that increases with each log segment or snapshot chunk that the leader sends. The
-       * controller extends its timeout while the counter increases.
-       */
-      progress: positionCodec,
-    }),
-    partitionsMax,
-  ),
+  items: partitionList({
+    /**
+     * Why this replica cannot lead, or '' if it can. After a rejection, the controller must select a leader
+     * again.
+     */
+    refused: ascii(128),
+    /** The voters that are synced with the leader, including the leader itself. */
+    synced: list(identity, 32),
+    /**
+     * Progress counter that increases with each log segment or snapshot chunk that the leader sends. The
+     * controller extends its timeout while the counter increases.
+     */
+    progress: positionCodec,
+  }),
 });
 
 /**
@@ -333,10 +316,7 @@ const leading = struct({
  */
 const writesPaused = struct({
   requestId: positionCodec,
-  items: list(
-    struct({ partition: u16, epoch: positionCodec, lastSeq: positionCodec, refused: ascii(128) }),
-    partitionsMax,
-  ),
+  items: partitionList({ epoch: positionCodec, lastSeq: positionCodec, refused: ascii(128) }),
 });
 
 const probed = struct({ nonce: positionCodec, storeId: identifierCodec, bootCount: positionCodec });

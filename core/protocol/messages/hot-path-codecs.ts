@@ -55,7 +55,7 @@ export const appendCodec: Codec<PeerMessageOf<'append'>> = {
     view.setUint8(at + 50, message.wantsLease ? 1 : 0);
     writer.at = at + appendHeadBytes;
     if (entries.length > maxEntriesPerMessage)
-      throw new WireError(`${entries.length} items exceed the limit of ${maxEntriesPerMessage}`);
+      throw new WireError(`a message has ${entries.length} entries; the limit is ${maxEntriesPerMessage}`);
     u32.write(writer, entries.length);
     for (const entry of entries) entryBytesCodec.write(writer, entry);
   },
@@ -80,7 +80,7 @@ export const appendCodec: Codec<PeerMessageOf<'append'>> = {
 function readEntries(reader: Reader): Uint8Array[] {
   const count = u32.read(reader);
   if (count > maxEntriesPerMessage || count > reader.left)
-    throw new WireError(`item count ${count} exceeds the limit or the remaining input`);
+    throw new WireError(`log entry count ${count} exceeds the limit or the remaining input`);
   const entries: Uint8Array[] = [];
   for (let index = 0; index < count; index += 1) entries.push(entryBytesCodec.read(reader));
   return entries;

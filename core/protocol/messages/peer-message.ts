@@ -10,7 +10,6 @@ import {
   entryBytesCodec,
   identifierCodec,
   keyCodec,
-  messageBytesMax,
   notAppliedReasonCodec,
   operationKindCodec,
   optionalVersionCodec,
@@ -18,12 +17,12 @@ import {
   preconditionCodec,
   readResultCodec,
   shortTextCodec,
+  bootFields,
   bootHistoryCodec,
   writeResultCodec,
 } from '../wire/message-fields.js';
 import {
   boolean,
-  bytes,
   list,
   optional,
   positionCodec,
@@ -36,7 +35,10 @@ import {
   type Decoded,
 } from '../wire/wire.js';
 
-export { messageBytesMax } from '../wire/message-fields.js';
+/** The partition that a message concerns, and the epoch in which it is sent. */
+const partitionEpoch = { partition: partitionCodec, epoch: positionCodec };
+/** The fields that identify one snapshot transfer. */
+const snapshotId = { ...partitionEpoch, number: positionCodec };
 export const epochStartsCodec = list(struct({ epoch: positionCodec, firstSeq: positionCodec }), 4_096);
 
 /**
@@ -44,8 +46,7 @@ export const epochStartsCodec = list(struct({ epoch: positionCodec, firstSeq: po
  * entries.
  */
 const append = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   /** The position that precedes the first entry. */
   previousSeq: positionCodec,
   commitSeq: positionCodec,
@@ -72,8 +73,7 @@ const append = struct({
  * above `epoch` when it responded.
  */
 const ack = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   round: positionCodec,
   sentAt: timeCodec,
   /**
@@ -86,8 +86,7 @@ const ack = struct({
 
 /** Rejects an `append`. For `gap`, the leader resumes after `lastSeq`. For `busy`, it retries later. */
 const refusal = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   round: positionCodec,
   reason: stringEnum(['promised', 'gap', 'busy']),
   promisedEpoch: positionCodec,
@@ -99,8 +98,7 @@ const refusal = struct({
  * sender has already promised `epoch`.
  */
 const report = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   syncedEpoch: positionCodec,
   epochStarts: epochStartsCodec,
   /** The log starts after this position. Earlier entries are in the table. */
@@ -124,8 +122,7 @@ const report = struct({
  * if there is none.
  */
 const sync = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   cutTo: positionCodec,
   previousSeq: positionCodec,
   entries: list(entryBytesCodec, maxEntriesPerMessage),
@@ -134,53 +131,26 @@ const sync = struct({
   snapshotNumber: positionCodec,
 });
 
-const releaseLeases = struct({ partition: partitionCodec, epoch: positionCodec });
+const releaseLeases = struct(partitionEpoch);
 /**
  * Message in which a replica that was removed from its partition asks the primary to confirm that it has all
  * of the replica's entries, before the replica is deleted.
  */
-const leftOut = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
-  epochStarts: epochStartsCodec,
-  lastSeq: positionCodec,
-});
+const leftOut = struct({ ...partitionEpoch, epochStarts: epochStartsCodec, lastSeq: positionCodec });
 /**
  * The leader's response to a replica whose log ends at `lastSeq`: both logs are identical up to `throughSeq`.
  */
-const shared = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
-  lastSeq: positionCodec,
-  throughSeq: positionCodec,
-});
+const shared = struct({ ...partitionEpoch, lastSeq: positionCodec, throughSeq: positionCodec });
 
 /**
  * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
  * in sync.
  */
-const snapshotOffer = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
-  number: positionCodec,
-  atSeq: positionCodec,
-});
-const snapshotPull = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
-  number: positionCodec,
-  chunk: u32,
-});
-const snapshotChunk = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
-  number: positionCodec,
-  chunk: u32,
-  last: boolean,
-  rows: bytes(messageBytesMax),
-});
+const snapshotOffer = struct({ ...snapshotId, atSeq: positionCodec });
+const snapshotPull = struct({ ...snapshotId, chunk: u32 });
+const snapshotChunk = struct({ ...snapshotId, chunk: u32, last: boolean, rows: entryBytesCodec });
 /** Aborts a snapshot transfer. The receiver must request a new one. */
-const snapshotEnd = struct({ partition: partitionCodec, epoch: positionCodec, number: positionCodec });
+const snapshotEnd = struct(snapshotId);
 
 /**
  * A client write forwarded to the primary. `epoch` identifies the configuration that the sender used for
@@ -188,8 +158,7 @@ const snapshotEnd = struct({ partition: partitionCodec, epoch: positionCodec, nu
  */
 const forwardWrite = struct({
   id: positionCodec,
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   kind: operationKindCodec,
   key: keyCodec,
   value: entryBytesCodec,
@@ -200,8 +169,7 @@ const forwardWrite = struct({
 });
 const forwardRead = struct({
   id: positionCodec,
-  partition: partitionCodec,
-  epoch: positionCodec,
+  ...partitionEpoch,
   key: keyCodec,
   consistency: consistencyCodec,
   minVersion: optionalVersionCodec,
@@ -249,9 +217,9 @@ const readReply = struct({
  * Message that tells a peer which boot (process start) of its local store the sender last saw. If the peer
  * has no record of that boot, its disk was rolled back.
  */
-const remembered = struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec });
+const remembered = struct(bootFields);
 /** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
-const lostEntries = struct({ partition: partitionCodec, epoch: positionCodec, seq: positionCodec });
+const lostEntries = struct({ ...partitionEpoch, seq: positionCodec });
 
 /** A message relayed to or from a worker that the controller cannot reach directly. */
 const relay = struct({
@@ -365,13 +333,11 @@ export const helloCodec = struct({
   role: stringEnum(['worker', 'controller']),
   clusterId: identifierCodec,
   id: identifierCodec,
-  storeId: identifierCodec,
-  bootCount: positionCodec,
-  runId: identifierCodec,
+  ...bootFields,
   /** Process ID, for diagnostics. 0 if it would be meaningless to other processes. */
   pid: u32,
   /** The latest boot of the other side that the sender has recorded, if any. */
-  seen: optional(struct({ storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec })),
+  seen: optional(struct(bootFields)),
 });
 export type Hello = Decoded<typeof helloCodec>;
 export const protocolVersion = 1;

@@ -8,7 +8,7 @@ import {
   entryBytesCodec,
   notAppliedReasonCodec,
   optionalVersionCodec,
-  partitionCodec,
+  partitionList,
   shortTextCodec,
 } from '../wire/message-fields.js';
 import { endOfPrefix, positionAfterKey, type KeyRange } from '../model/key-range.js';
@@ -115,12 +115,11 @@ export function truncateRangeChunk(
 export const maxRangeBoundBytes = 1_025;
 export const delimiterBytesMax = 255;
 const boundCodec = bytes(maxRangeBoundBytes);
-const partitionsMax = 65_536;
 const rowsMax = 65_536;
 
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeRequestCodec = struct({
-  partitions: list(struct({ partition: partitionCodec, epoch: positionCodec }), partitionsMax),
+  partitions: partitionList({ epoch: positionCodec }),
   start: boundCodec,
   end: optional(boundCodec),
   wanted: stringEnum(['keys', 'values', 'count']),
@@ -148,10 +147,7 @@ export const rangeResponseCodec = struct({
   count: positionCodec,
   next: optional(boundCodec),
   /** Partitions that could not be read and are missing from the result. */
-  refused: list(
-    struct({ partition: partitionCodec, reason: notAppliedReasonCodec, detail: detailTextCodec }),
-    partitionsMax,
-  ),
+  refused: partitionList({ reason: notAppliedReasonCodec, detail: detailTextCodec }),
   /** The responder's ring version. */
   ringVersion: positionCodec,
 });

@@ -48,7 +48,8 @@ export function dataKeyOf(name: Uint8Array): Uint8Array {
   return dataKeyOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
 }
 
-function buildInternalKey(kind: number, text: string, key: Uint8Array): Uint8Array {
+/** Returns an internal key: a zero byte, the `kind` byte, the ASCII `text` and `key`. */
+export function buildInternalKey(kind: number, text: string, key: Uint8Array): Uint8Array {
   const name = new Uint8Array(2 + text.length + key.length);
   name[1] = kind;
   for (let at = 0; at < text.length; at += 1) name[2 + at] = text.charCodeAt(at);

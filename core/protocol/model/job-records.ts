@@ -11,7 +11,7 @@
  * A record applies only to the version of the job that it names. A plain PUT or DELETE therefore needs no
  * knowledge of queues: it makes the record obsolete, and the record is removed at its deadline.
  */
-import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from './expiry.js';
+import { buildInternalKey, expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from './expiry.js';
 import type { RetryPolicy } from './retry-policy.js';
 
 export interface JobRecord extends Omit<ExpiryRecord, 'owner'> {
@@ -33,16 +33,14 @@ export interface JobDelivery {
 
 /** How long the attempt count of an available job is kept if no consumer claims the job: 14 days. */
 export const attemptsRetentionMs = 14 * 86_400_000;
+const attemptsKind = 0x61;
 
 /**
  * Returns the internal name under which the attempt count of an unclaimed job expires. No row has this name
  * as its key; only its expiry record exists, and that record stores the count.
  */
 export function attemptsExpiryName(job: Uint8Array): Uint8Array {
-  const name = new Uint8Array(2 + job.length);
-  name[1] = 0x61;
-  name.set(job, 2);
-  return name;
+  return buildInternalKey(attemptsKind, '', job);
 }
 
 /** Returns the internal key that stores the attempt count of an available job. */

@@ -8,7 +8,8 @@
  * Claims and attempt counts are stored under internal keys (`job-records.ts`).
  */
 import { toKeyString } from '../wire/entry.js';
-import { expiryRecordKey, expiringKeyBytesMax } from './expiry.js';
+import { buildInternalKey, expiryRecordKey, expiringKeyBytesMax } from './expiry.js';
+import type { KeyRange } from './key-range.js';
 import type { Version } from './operation.js';
 import { hasHashTag } from '../../ring/hash.js';
 
@@ -33,10 +34,10 @@ export const delaySecondsMax = 365 * 86_400;
 
 const deadLetterSegment = '~dead/';
 const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
-const claimed = Uint8Array.of(0, 0x63);
+const claimKind = 0x63;
 
 /** The `toKeyString` prefix of all claim records. The job's key follows it. */
-export const claimRecordPrefix = toKeyString(expiryRecordKey(claimed));
+export const claimRecordPrefix = toKeyString(claimKey(new Uint8Array(0)));
 
 /** Converts a `toKeyString` string back to bytes. */
 export function keyStringToBytes(text: string): Uint8Array {
@@ -48,10 +49,7 @@ export function keyStringToBytes(text: string): Uint8Array {
  * expiry record exists, and that record stores the claim.
  */
 export function claimExpiryName(job: Uint8Array): Uint8Array {
-  const name = new Uint8Array(claimed.length + job.length);
-  name.set(claimed);
-  name.set(job, claimed.length);
-  return name;
+  return buildInternalKey(claimKind, '', job);
 }
 
 /** Returns the internal key of a job's claim record. */
@@ -61,7 +59,7 @@ export function claimKey(job: Uint8Array): Uint8Array {
 
 /** Returns the key of the job that a name from `claimExpiryName` refers to, or null for any other name. */
 export function jobOfClaim(name: Uint8Array): Uint8Array | null {
-  return name[0] === claimed[0] && name[1] === claimed[1] ? name.subarray(claimed.length) : null;
+  return name[0] === 0 && name[1] === claimKind ? name.subarray(2) : null;
 }
 
 /**
@@ -99,11 +97,8 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
   return found === null ? null : { queue: key.slice(0, found.index), number: Number(found[1]) };
 }
 
-/** Returns the key range of the claim records for the jobs from `start` to `end`. */
-export function claimRecordRange(
-  start: Uint8Array,
-  end: Uint8Array | null,
-): { start: Uint8Array; end: Uint8Array } {
+/** Returns the key range of the claim records for a range of jobs. */
+export function claimRecordRange({ start, end }: KeyRange): KeyRange {
   // The expiry records of data keys follow the last claim record.
   return { start: claimKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : claimKey(end) };
 }
@@ -124,9 +119,9 @@ export function belongsToQueue(queue: string, key: string): boolean {
  * Returns the key at which a scan of a queue continues. That is `from`, unless `from` lies among the queue's
  * dead-lettered jobs, which are skipped.
  */
-export function skipDeadLetters(queue: string, place: string): string {
+export function skipDeadLetters(queue: string, from: string): string {
   const prefix = queue + deadLetterSegment;
-  return place.startsWith(prefix) ? `${prefix}\xff` : place;
+  return from.startsWith(prefix) ? `${prefix}\xff` : from;
 }
 
 /**

@@ -138,12 +138,12 @@ export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
  * @throws {@link WireError} if the entry is invalid.
  */
 export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
-  if (bytes.length < entryHeaderBytes + 5) throw new WireError('entry too short');
+  if (bytes.length < entryHeaderBytes + 5) throw new WireError('the log entry is too short');
   const kindMax = bytes[0] === multiKeyEntryFormat ? entryKinds.changes : entryKinds.delete;
   if (bytes[0] !== singleKeyEntryFormat && bytes[0] !== multiKeyEntryFormat)
-    throw new WireError(`unknown entry format ${bytes[0]}`);
+    throw new WireError(`the log entry has the unknown format ${bytes[0]}`);
   if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > kindMax)
-    throw new WireError(`unknown entry kind ${bytes[1]}`);
+    throw new WireError(`the log entry has the unknown kind ${bytes[1]}`);
   const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
   const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
   if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0) throw new WireError('entry length mismatch');
@@ -152,7 +152,7 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
   const epoch = getInteger(bytes, 4);
   const seq = getInteger(bytes, 12);
   if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(seq) || epoch < 1 || seq < 1) {
-    throw new WireError('invalid entry epoch or position');
+    throw new WireError(`the log entry has an invalid epoch (${epoch}) or position (${seq})`);
   }
   return { epoch, seq, bytes };
 }

@@ -1,6 +1,6 @@
 /** Field codecs and size limits that several messages share. */
 import { notAppliedReasons } from '../model/operation.js';
-import { ascii, bytes, list, optional, positionCodec, struct, u16, stringEnum } from './wire.js';
+import { ascii, bytes, list, optional, positionCodec, struct, u16, stringEnum, type Codec } from './wire.js';
 
 /**
  * Maximum size of an entry, a snapshot chunk or a whole message. It exceeds the largest value plus its key
@@ -16,6 +16,16 @@ export const bootHistoryCodec = list(
   64,
 );
 export const partitionCodec = u16;
+/** Maximum number of partitions that one message can list. */
+export const maxPartitionsPerMessage = 65_536;
+
+/** Returns a codec for a list of per-partition items. Each consists of a partition number and `fields`. */
+export function partitionList<F extends Record<string, Codec<unknown>>>(fields: F) {
+  return list(struct({ partition: partitionCodec, ...fields }), maxPartitionsPerMessage);
+}
+
+/** The fields that identify one boot (process start) of a worker's local store. */
+export const bootFields = { storeId: identifierCodec, bootCount: positionCodec, runId: identifierCodec };
 export const entryBytesCodec = bytes(messageBytesMax);
 export const keyCodec = bytes(1_024);
 /** Codec for a content type or an idempotency key. */

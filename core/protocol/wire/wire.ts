@@ -97,11 +97,11 @@ export class Reader {
  */
 
 function invalidValueError(value: number, what: string): WireError {
-  return new WireError(`${value} is not a ${what}`);
+  return new WireError(`the message field value ${value} is not a valid ${what}`);
 }
 
 function limitError(count: number, what: string, countMax: number): WireError {
-  return new WireError(`${count} ${what} exceed the limit of ${countMax}`);
+  return new WireError(`a message field has ${count} ${what}; the limit is ${countMax}`);
 }
 
 const numberMax = { 1: 0xff, 2: 0xffff, 4: 0xffffffff } as const;
@@ -199,11 +199,7 @@ export const timeCodec = float64((value) => Number.isFinite(value), 'time');
 
 export const boolean: Codec<boolean> = {
   write: (writer, value) => u8.write(writer, value ? 1 : 0),
-  read(reader) {
-    const value = u8.read(reader);
-    if (value > 1) throw invalidValueError(value, 'boolean');
-    return value === 1;
-  },
+  read: (reader) => getBoolean(reader.view, reader.skip(1)),
 };
 
 /**
@@ -212,8 +208,7 @@ export const boolean: Codec<boolean> = {
 export function ascii(lengthMax: number): Codec<string> {
   return {
     write(writer, value) {
-      if (value.length > lengthMax)
-        throw new WireError(`text of ${value.length} characters exceeds the limit of ${lengthMax}`);
+      if (value.length > lengthMax) throw limitError(value.length, 'characters', lengthMax);
       u16.write(writer, value.length);
       const view = writer.reserve(value.length);
       for (let index = 0; index < value.length; index += 1) {
@@ -225,8 +220,7 @@ export function ascii(lengthMax: number): Codec<string> {
     },
     read(reader) {
       const length = u16.read(reader);
-      if (length > lengthMax)
-        throw new WireError(`text of ${length} characters exceeds the limit of ${lengthMax}`);
+      if (length > lengthMax) throw limitError(length, 'characters', lengthMax);
       const start = reader.skip(length);
       let text = '';
       for (let index = 0; index < length; index += 1) {
@@ -265,7 +259,7 @@ export function list<T>(item: Codec<T>, countMax: number): Codec<T[]> {
     read(reader) {
       const count = u32.read(reader);
       if (count > countMax || count > reader.left)
-        throw new WireError(`item count ${count} exceeds the limit or the remaining input`);
+        throw new WireError(`list length ${count} exceeds the limit or the remaining input`);
       const values: T[] = [];
       for (let index = 0; index < count; index += 1) values.push(item.read(reader));
       return values;
@@ -288,12 +282,12 @@ export function stringEnum<const W extends readonly string[]>(words: W): Codec<W
   return {
     write(writer, value) {
       const index = words.indexOf(value);
-      if (index < 0) throw new WireError(`unknown enum value ${value}`);
+      if (index < 0) throw new WireError(`cannot encode ${value}: expected one of ${words.join(', ')}`);
       u8.write(writer, index);
     },
     read(reader) {
       const value = words[u8.read(reader)];
-      if (value === undefined) throw new WireError('unknown enum value');
+      if (value === undefined) throw new WireError('a message field has an unknown enum value');
       return value;
     },
   };
@@ -356,6 +350,6 @@ export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
 export function decode<T>(codec: Codec<T>, input: Uint8Array): T {
   const reader = new Reader(input);
   const value = codec.read(reader);
-  if (reader.left > 0) throw new WireError(`${reader.left} unexpected trailing bytes`);
+  if (reader.left > 0) throw new WireError(`the message has ${reader.left} unexpected trailing bytes`);
   return value;
 }

@@ -33,14 +33,17 @@ const diskFullBackoffMs = 5_000;
  */
 const chunkPauseMsMax = 5_000;
 
-function newReceiver(
-  epoch: number,
-  leader: WorkerId,
-  now: number,
-  snapshot: IncomingSnapshot | null,
-): FollowerSyncState {
-  const gathered: Entry[] = [];
-  return { epoch, leader, reported: false, progressAt: now, cutTo: 0, gathered, gatheredBytes: 0, snapshot };
+type PartitionEpoch = Pick<PeerMessageOf<'sync'>, 'partition' | 'epoch'>;
+
+/** A replica and its log sync in progress. */
+interface ActiveSync {
+  replica: Replica;
+  receiver: FollowerSyncState;
+}
+
+/** Returns the incoming snapshot of a sync if it is completely stored on disk, and otherwise null. */
+function stagedSnapshot(receiver: FollowerSyncState | null): IncomingSnapshot | null {
+  return receiver?.snapshot?.staged === true ? receiver.snapshot : null;
 }
 
 /** Returns the time without progress after which a snapshot transfer is aborted, in milliseconds. */
@@ -75,8 +78,7 @@ export class FollowerCatchUp {
       (known?.snapshot ?? null) === null ? limits.syncStallTimeoutMs : snapshotTimeoutMs(limits);
     if (same && known.reported && now - known.progressAt < timeoutMs) return;
     if (replica.tableBusy || replica.deleting) return;
-    const snapshot = same && known.snapshot?.staged === true ? known.snapshot : null;
-    replica.receiver = newReceiver(epoch, leader, now, snapshot);
+    replica.receiver = this.newReceiver(epoch, leader, same ? stagedSnapshot(known) : null);
     if (replica.durablePromise >= epoch || !isRuleEnabled('promise-first')) this.promised(replica);
   }
 
@@ -87,9 +89,13 @@ export class FollowerCatchUp {
       (known?.snapshot ?? null) === null ? resyncEveryMs : snapshotTimeoutMs(this.context.limits);
     if (known?.reported === true && this.context.now - known.progressAt < timeoutMs) return;
     if (replica.tableBusy || replica.log.durable.syncedEpoch !== epoch) return;
-    const snapshot = known?.snapshot?.staged === true ? known.snapshot : null;
-    replica.receiver = newReceiver(epoch, leader, this.context.now, snapshot);
+    replica.receiver = this.newReceiver(epoch, leader, stagedSnapshot(known));
     this.sendReport(replica, replica.receiver);
+  }
+
+  private newReceiver(epoch: number, leader: WorkerId, snapshot: IncomingSnapshot | null): FollowerSyncState {
+    const progressAt = this.context.now;
+    return { epoch, leader, reported: false, progressAt, cutTo: 0, buffered: [], bufferedBytes: 0, snapshot };
   }
 
   /** Reports the log to the leader. Call this when a promise has become durable. */
@@ -104,7 +110,7 @@ export class FollowerCatchUp {
   private sendReport(replica: Replica, receiver: FollowerSyncState): void {
     receiver.reported = true;
     const { durable } = replica.log;
-    const staged = receiver.snapshot?.staged === true ? receiver.snapshot : null;
+    const staged = stagedSnapshot(receiver);
     this.context.send(receiver.leader, {
       type: 'report',
       partition: replica.partition,
@@ -136,10 +142,7 @@ export class FollowerCatchUp {
    * Returns the replica and its log sync in progress that a leader's message belongs to, or null if the
    * message is stale.
    */
-  private receiverFor(
-    from: WorkerId,
-    message: { partition: number; epoch: number },
-  ): { replica: Replica; receiver: FollowerSyncState } | null {
+  private receiverFor(from: WorkerId, message: PartitionEpoch): ActiveSync | null {
     const replica = this.context.replicas.get(message.partition);
     const receiver = replica?.receiver ?? null;
     if (replica === undefined || receiver === null || replica.stalled || replica.deleting) return null;
@@ -153,25 +156,25 @@ export class FollowerCatchUp {
     const found = this.receiverFor(from, message) ?? again;
     if (found === null) return;
     const { replica, receiver } = found;
-    const snapshot = receiver.snapshot?.staged === true ? receiver.snapshot : null;
+    const snapshot = stagedSnapshot(receiver);
     if (message.snapshotNumber !== (snapshot?.number ?? 0)) return;
-    if (receiver.gathered.length === 0) receiver.cutTo = message.cutTo;
-    const expected = receiver.cutTo + receiver.gathered.length;
+    if (receiver.buffered.length === 0) receiver.cutTo = message.cutTo;
+    const expected = receiver.cutTo + receiver.buffered.length;
     if (message.cutTo !== receiver.cutTo || message.previousSeq !== expected) return;
     const entries = this.parseEntries(message, expected);
     if (entries === null) return;
     receiver.progressAt = this.context.now;
     const bytes = entryBytesUpTo(Infinity, entries);
-    receiver.gatheredBytes += bytes;
+    receiver.bufferedBytes += bytes;
     this.context.stats.catchUpBytesReceived += bytes;
-    receiver.gathered.push(...entries);
+    receiver.buffered.push(...entries);
     // The leader may hold up to `maxApplyLagBytes` of unapplied entries in memory, so at least that much must
     // be accepted.
     const { maxSyncBytes, maxApplyLagBytes } = this.context.limits;
-    if (receiver.gatheredBytes > 2 * Math.max(maxSyncBytes, maxApplyLagBytes)) {
+    if (receiver.bufferedBytes > 2 * Math.max(maxSyncBytes, maxApplyLagBytes)) {
       replica.receiver = null;
     } else if (message.last) {
-      this.installSync(replica, receiver, message.epochStarts, snapshot);
+      this.installSync(found, message.epochStarts);
     }
   }
 
@@ -191,30 +194,26 @@ export class FollowerCatchUp {
    * sync: those after the snapshot's position. Returns null if the snapshot is so old that they are no longer
    * in memory.
    */
-  private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, gathered: Entry[]): Entry[] | null {
-    return snapshot.atSeq >= replica.log.lastSeq ? gathered : replica.log.slice(snapshot.atSeq);
+  private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, buffered: Entry[]): Entry[] | null {
+    return snapshot.atSeq >= replica.log.lastSeq ? buffered : replica.log.slice(snapshot.atSeq);
   }
 
   /** Installs the buffered entries. A single log command makes the log match the leader's. */
-  private installSync(
-    replica: Replica,
-    receiver: FollowerSyncState,
-    leaderStarts: EpochStart[],
-    snapshot: IncomingSnapshot | null,
-  ): void {
+  private installSync({ replica, receiver }: ActiveSync, leaderStarts: EpochStart[]): void {
+    const snapshot = stagedSnapshot(receiver);
     const { cutTo, epoch, leader } = receiver;
     replica.receiver = null;
     const within = replica.log.syncedEpoch === epoch;
     const mayCut = !within || !isRuleEnabled('no-truncation-in-synced-epoch');
     if (snapshot === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
       return;
-    const keptThrough = snapshot === null ? cutTo : cutTo + receiver.gathered.length;
+    const keptThrough = snapshot === null ? cutTo : cutTo + receiver.buffered.length;
     if (!within && this.context.eligibility.wouldLose(replica, keptThrough)) return;
     const ownLog =
-      within && snapshot !== null ? this.ownLogAfter(replica, snapshot, receiver.gathered) : null;
+      within && snapshot !== null ? this.ownLogAfter(replica, snapshot, receiver.buffered) : null;
     if (snapshot !== null && within && ownLog === null)
       return this.abandon(replica, 'the snapshot is older than the table');
-    const gathered = ownLog ?? receiver.gathered;
+    const buffered = ownLog ?? receiver.buffered;
     const epochStarts = within && cutTo < replica.log.lastSeq ? replica.log.epochStarts : leaderStarts;
     const command: SyncCommand = {
       type: 'sync',
@@ -222,13 +221,13 @@ export class FollowerCatchUp {
       epoch,
       cutTo,
       epochStarts,
-      entries: gathered,
+      entries: buffered,
       snapshot: snapshot === null ? null : { number: snapshot.number, atSeq: snapshot.atSeq },
     };
     replica.log.sync(command);
     if (snapshot !== null) replica.tableBusy = true;
-    resetLogTimeFromEntry(this.context, replica, gathered.at(-1));
-    this.context.takenBytes = Infinity;
+    resetLogTimeFromEntry(this.context, replica, buffered.at(-1));
+    this.context.unmeasuredBytes = Infinity;
     this.context.persist(replica, command, {
       done: () => {
         replica.log.markSynced(command);
@@ -267,15 +266,9 @@ export class FollowerCatchUp {
 
   private acknowledgeSync(replica: Replica, epoch: number, leader: WorkerId): void {
     if (replica.promisedEpoch > epoch) return;
-    this.context.send(leader, {
-      type: 'ack',
-      partition: replica.partition,
-      epoch,
-      round: 0,
-      sentAt: 0,
-      leaseMs: 0,
-      durableSeq: replica.log.durable.lastSeq,
-    });
+    const { partition, log } = replica;
+    const noLease = { round: 0, sentAt: 0, leaseMs: 0 };
+    this.context.send(leader, { type: 'ack', partition, epoch, ...noLease, durableSeq: log.durable.lastSeq });
   }
 
   snapshotOffer(from: WorkerId, message: PeerMessageOf<'snapshotOffer'>): void {
@@ -286,15 +279,9 @@ export class FollowerCatchUp {
     // replica.
     const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.snapshotRetryAt;
     if (receiver.snapshot?.number === message.number || isDiskFull) return;
-    receiver.snapshot = {
-      number: message.number,
-      atSeq: message.atSeq,
-      nextChunk: 0,
-      staging: false,
-      staged: false,
-      pullAt: 0,
-    };
-    receiver.gathered = [];
+    const { number, atSeq } = message;
+    receiver.snapshot = { number, atSeq, nextChunk: 0, staging: false, staged: false, pullAt: 0 };
+    receiver.buffered = [];
     receiver.progressAt = this.context.now;
     this.context.changed(replica);
     this.pull(replica, receiver, receiver.snapshot);
@@ -305,28 +292,24 @@ export class FollowerCatchUp {
    * leader has compacted the entries that it needs next. Returns null if the replica is in another epoch or
    * busy.
    */
-  private receiverWithin(
-    from: WorkerId,
-    message: { partition: number; epoch: number },
-  ): { replica: Replica; receiver: FollowerSyncState } | null {
+  private receiverWithin(from: WorkerId, message: PartitionEpoch): ActiveSync | null {
     const replica = this.context.replicas.get(message.partition);
     if (replica?.log.durable.syncedEpoch !== message.epoch || replica.promisedEpoch > message.epoch)
       return null;
     if (replica.receiver !== null || replica.tableBusy || replica.stalled || replica.deleting) return null;
-    replica.receiver = newReceiver(message.epoch, from, this.context.now, null);
+    replica.receiver = this.newReceiver(message.epoch, from, null);
     replica.receiver.reported = true;
     return { replica, receiver: replica.receiver };
   }
 
-  private pull(replica: Replica, receiver: FollowerSyncState, snapshot: IncomingSnapshot): void {
+  private pull(
+    { partition }: Replica,
+    { leader, epoch }: FollowerSyncState,
+    snapshot: IncomingSnapshot,
+  ): void {
     snapshot.pullAt = Infinity;
-    this.context.send(receiver.leader, {
-      type: 'snapshotPull',
-      partition: replica.partition,
-      epoch: receiver.epoch,
-      number: snapshot.number,
-      chunk: snapshot.nextChunk,
-    });
+    const { number, nextChunk: chunk } = snapshot;
+    this.context.send(leader, { type: 'snapshotPull', partition, epoch, number, chunk });
   }
 
   snapshotChunk(from: WorkerId, message: PeerMessageOf<'snapshotChunk'>): void {
@@ -408,14 +391,7 @@ export class FollowerCatchUp {
     if (idle && snapshot?.staging !== true) {
       replica.receiver = null;
       this.context.changed(replica);
-    }
-    if (
-      replica.receiver !== null &&
-      snapshot !== null &&
-      !snapshot.staging &&
-      !snapshot.staged &&
-      snapshot.pullAt <= this.context.now
-    ) {
+    } else if (snapshot?.staging === false && !snapshot.staged && snapshot.pullAt <= this.context.now) {
       this.pull(replica, receiver, snapshot);
     }
   }

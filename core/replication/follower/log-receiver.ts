@@ -21,16 +21,19 @@ import {
   type Replica,
 } from '../state/replica.js';
 
+type Append = PeerMessageOf<'append'>;
+type RefusalReason = PeerMessageOf<'refusal'>['reason'];
+
 /** Handles `append` messages, promises and read lease grants on a follower or learner. */
 export class LogReceiver {
   constructor(
     private readonly context: ReplicaContext,
     private readonly applier: Applier,
     private readonly catchUp: FollowerCatchUp,
-    private readonly stepDown: (replica: Replica, reason: string) => void,
+    private readonly leadership: { stepDown(replica: Replica, reason: string): void },
   ) {}
 
-  append(from: WorkerId, message: PeerMessageOf<'append'>): void {
+  append(from: WorkerId, message: Append): void {
     const replica = this.context.replica(message.partition);
     const { epoch } = message;
     if (replica.leader?.epoch === epoch)
@@ -63,13 +66,11 @@ export class LogReceiver {
    * immediately, but reported only once it is on disk.
    */
   promise(replica: Replica, epoch: number): void {
-    assert(epoch > replica.promisedEpoch, 'the promised epoch must increase', {
-      epoch,
-      promised: replica.promisedEpoch,
-    });
+    const promised = replica.promisedEpoch;
+    assert(epoch > promised, 'the promised epoch must increase', { epoch, promised });
     replica.promisedEpoch = epoch;
     if (replica.leader !== null && replica.leader.epoch < epoch && isRuleEnabled('fenced-primary-stops')) {
-      this.stepDown(replica, 'promised a higher epoch');
+      this.leadership.stepDown(replica, 'promised a higher epoch');
     }
     this.context.changed(replica);
     this.persistPromise(replica);
@@ -82,11 +83,7 @@ export class LogReceiver {
       replica.durablePromise = Math.max(replica.durablePromise, epoch);
       if (isRuleEnabled('promise-first')) this.catchUp.promised(replica);
     };
-    this.context.persist(
-      replica,
-      { type: 'promise', partition: replica.partition, epoch },
-      { done, failed: () => undefined },
-    );
+    this.context.persist(replica, { type: 'promise', partition: replica.partition, epoch }, { done });
   }
 
   /** Retries persisting a promise that exists only in memory because the disk was full. */
@@ -96,7 +93,7 @@ export class LogReceiver {
   }
 
   /** Appends the entries that extend the local log. The message must be from the replica's synced epoch. */
-  private appendEntries(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
+  private appendEntries(from: WorkerId, message: Append, replica: Replica): void {
     replica.allSeq = Math.max(replica.allSeq, message.allSeq);
     // Until this epoch's sync is durable it can still fail, and the log would revert to one that diverges
     // from the committed entries. Ignore the commit position until then.
@@ -120,20 +117,14 @@ export class LogReceiver {
     this.context.stats.catchUpBytesReceived += entryBytesUpTo(message.commitSeq, entries);
     const { lastSeq } = replica.log;
     const { epoch } = message;
-    this.context.persist(
-      replica,
-      { type: 'append', partition: replica.partition, epoch, entries },
-      {
-        done: () => {
-          replica.log.markDurable(lastSeq);
-          recordCaughtUp(replica);
-          this.applier.wake(replica);
-          if (isRuleEnabled('ack-after-durable'))
-            this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
-        },
-        failed: () => undefined,
-      },
-    );
+    const done = () => {
+      replica.log.markDurable(lastSeq);
+      recordCaughtUp(replica);
+      this.applier.wake(replica);
+      if (isRuleEnabled('ack-after-durable'))
+        this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
+    };
+    this.context.persist(replica, { type: 'append', partition: replica.partition, epoch, entries }, { done });
     if (!isRuleEnabled('ack-after-durable')) this.acknowledge(from, message, replica, replica.log.lastSeq);
   }
 
@@ -141,7 +132,7 @@ export class LogReceiver {
    * Parses and validates the entries beyond the end of the local log. Returns null if an entry is malformed,
    * out of sequence, or from a later epoch than the message.
    */
-  private newEntries(replica: Replica, message: PeerMessageOf<'append'>): Entry[] | null {
+  private newEntries(replica: Replica, message: Append): Entry[] | null {
     const entries: Entry[] = [];
     let seq = message.previousSeq;
     for (const bytes of message.entries) {
@@ -164,10 +155,7 @@ export class LogReceiver {
     }
   }
 
-  private learnCommit(
-    replica: Replica,
-    { commitSeq, wantsLease }: Pick<PeerMessageOf<'append'>, 'commitSeq' | 'wantsLease'>,
-  ): void {
+  private learnCommit(replica: Replica, { commitSeq, wantsLease }: Append): void {
     if (commitSeq > replica.log.commitSeq) {
       replica.log.markCommitted(commitSeq);
       this.applier.wake(replica);
@@ -177,32 +165,20 @@ export class LogReceiver {
   }
 
   /** Acknowledges a message without new entries immediately, with the current durable position. */
-  private acknowledgeInOrder(from: WorkerId, message: PeerMessageOf<'append'>, replica: Replica): void {
+  private acknowledgeInOrder(from: WorkerId, message: Append, replica: Replica): void {
     if (replica.log.durable.syncedEpoch !== message.epoch) return;
     this.acknowledge(from, message, replica, replica.log.durable.lastSeq);
   }
 
-  private acknowledge(
-    from: WorkerId,
-    message: PeerMessageOf<'append'>,
-    replica: Replica,
-    durableSeq: number,
-  ): void {
+  private acknowledge(from: WorkerId, message: Append, replica: Replica, durableSeq: number): void {
     const { limits, now } = this.context;
     const keepsPromise =
       isRuleEnabled('fence-after-pending-appends') && isRuleEnabled('reject-below-promise');
     if (replica.promisedEpoch > message.epoch && keepsPromise) return;
     const leaseMs = message.wantsLease ? limits.readLeaseDurationMs : 0;
     if (leaseMs > 0) recordLeaseGrant(replica.grants, message.epoch, now + leaseMs);
-    this.context.send(from, {
-      type: 'ack',
-      partition: replica.partition,
-      epoch: message.epoch,
-      round: message.round,
-      sentAt: message.sentAt,
-      leaseMs,
-      durableSeq,
-    });
+    const { partition, epoch, round, sentAt } = message;
+    this.context.send(from, { type: 'ack', partition, epoch, round, sentAt, leaseMs, durableSeq });
   }
 
   releaseLeases(message: PeerMessageOf<'releaseLeases'>): void {
@@ -217,21 +193,11 @@ export class LogReceiver {
     }
   }
 
-  private refuse(
-    from: WorkerId,
-    message: PeerMessageOf<'append'>,
-    replica: Replica,
-    reason: 'promised' | 'gap' | 'busy',
-  ): void {
-    this.context.send(from, {
-      type: 'refusal',
-      partition: replica.partition,
-      epoch: message.epoch,
-      round: message.round,
-      reason,
-      promisedEpoch: replica.promisedEpoch,
-      lastSeq: replica.log.lastSeq,
-    });
+  private refuse(from: WorkerId, message: Append, replica: Replica, reason: RefusalReason): void {
+    const { partition, epoch, round } = message;
+    const { promisedEpoch } = replica;
+    const { lastSeq } = replica.log;
+    this.context.send(from, { type: 'refusal', partition, epoch, round, reason, promisedEpoch, lastSeq });
   }
 
   /** Handles the leader's report that this replica has lost entries that it acknowledged. */

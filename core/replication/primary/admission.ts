@@ -3,7 +3,12 @@
  * while the disks, the table and memory have capacity.
  */
 import { largeValueThresholdBytes } from '../../limits.js';
-import type { WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
+import type {
+  NotApplied,
+  NotAppliedReason,
+  WriteOperation,
+  WriteOutcome,
+} from '../../protocol/model/operation.js';
 import type { TransactionOperation } from '../../protocol/model/transaction.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader } from '../state/leader.js';
@@ -12,8 +17,8 @@ import type { Applier } from '../table/applier.js';
 import { isServing } from './read-lease.js';
 
 /** Builds the outcome of a request that was definitely not applied. */
-export function notApplied(reason: Extract<WriteOutcome, { type: 'notApplied' }>['reason'], detail: string) {
-  return { type: 'notApplied', reason, detail } as const;
+export function notApplied(reason: NotAppliedReason, detail: string): NotApplied {
+  return { type: 'notApplied', reason, detail };
 }
 
 /** Returns why this worker cannot serve the partition in `epoch`, or null if it can. */
@@ -42,10 +47,8 @@ export function checkWriteAdmission(
     return notApplied('overloaded', 'the partition has too many uncommitted writes');
   }
   // A single write is always admitted: a transaction, such as a write with a TTL, can exceed a low limit.
-  if (
-    leader.pending.length > 0 &&
-    leader.pendingBytes + operation.value.length > limits.maxUncommittedBytes
-  ) {
+  const uncommittedBytes = leader.pendingBytes + operation.value.length;
+  if (leader.pending.length > 0 && uncommittedBytes > limits.maxUncommittedBytes) {
     return notApplied('overloaded', 'the partition has too many uncommitted bytes');
   }
   const isLarge = operation.value.length >= largeValueThresholdBytes;
@@ -55,16 +58,15 @@ export function checkWriteAdmission(
   return null;
 }
 
+type OperationType = TransactionOperation['type'];
+
 /**
  * Operations accepted on a full disk: those that free space, or that renew or expire a TTL. Locks must keep
  * working regardless of free space.
  */
-const allowedWhenFull: ReadonlySet<TransactionOperation['type']> = new Set([
-  ...(['delete', 'end', 'endTied', 'close', 'expire', 'left'] as const),
-]);
+const allowedWhenFull = new Set<OperationType>(['delete', 'end', 'endTied', 'close', 'expire', 'left']);
 
 function isAllowedWhenFull({ type, transaction }: WriteOperation): boolean {
-  return (
-    type === 'delete' || transaction?.operations.every((each) => allowedWhenFull.has(each.type)) === true
-  );
+  if (type === 'delete') return true;
+  return transaction?.operations.every((each) => allowedWhenFull.has(each.type)) === true;
 }

@@ -46,14 +46,19 @@ export class ChangeFeedReader {
     if (!isLogRetainedFrom(log, after)) return this.answer(done, { type: 'gone' });
     const committedSeq = isRuleEnabled('feed-committed-only') ? log.commitSeq : log.lastSeq;
     if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
+    const found = (committed: Entry[]) => {
+      const entries = takeEntriesWithin(committed, read.bytesMax);
+      const last = entries.at(-1);
+      const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };
+      this.answer(done, { type: 'found', entries, through });
+    };
     const inMemory = log.slice(after.seq, committedSeq);
-    if (inMemory !== null) return this.respondWithEntries(after, inMemory, read, done);
-    const isRead = this.readDisk(replica, after.seq + 1, read.bytesMax, (entries) => {
+    if (inMemory !== null) return found(inMemory);
+    const isRead = this.readDisk(replica.partition, after.seq + 1, read.bytesMax, (entries) => {
       // The log may have been compacted in the meantime. The read may also include uncommitted entries, which
       // are filtered out.
       if (entries[0]?.seq !== after.seq + 1) return this.answer(done, { type: 'gone' });
-      const committed = entries.filter(({ seq }) => seq <= committedSeq);
-      this.respondWithEntries(after, committed, read, done);
+      found(entries.filter(({ seq }) => seq <= committedSeq));
     });
     if (!isRead) this.answer(done, tooMany);
   }
@@ -75,13 +80,10 @@ export class ChangeFeedReader {
   /**
    * Reads a range of committed entries. Any replica can serve this, because committed entries never change.
    */
-  readPast(
-    replica: Replica,
-    { fromSeq, throughSeq, bytesMax }: HistoryRead,
-    done: HistoryReadCallback,
-  ): void {
+  readPast(replica: Replica, read: HistoryRead, done: HistoryReadCallback): void {
+    const { fromSeq, throughSeq, bytesMax } = read;
     const { log } = replica;
-    const answer = (outcome: HistoryReadOutcome) => this.context.answer(() => done(outcome));
+    const answer = (outcome: HistoryReadOutcome) => this.answer(done, outcome);
     if (replica.deleting || log.syncedEpoch === 0)
       return answer(notApplied('moved', 'this worker has no replica of the partition'));
     const { baseSeq } = log.durable;
@@ -92,7 +94,7 @@ export class ChangeFeedReader {
     if (first > last) return found([]);
     const inMemory = log.slice(first - 1, last);
     if (inMemory !== null) return found(takeEntriesWithin(inMemory, bytesMax));
-    const isRead = this.readDisk(replica, first, bytesMax, (entries) =>
+    const isRead = this.readDisk(replica.partition, first, bytesMax, (entries) =>
       found(entries.filter(({ seq }) => seq <= last)),
     );
     if (!isRead) answer(tooMany);
@@ -100,7 +102,7 @@ export class ChangeFeedReader {
 
   /** Starts a log read from disk. Returns false if too many reads are in progress. */
   private readDisk(
-    { partition }: Replica,
+    partition: number,
     fromSeq: number,
     bytesMax: number,
     read: (entries: Entry[]) => void,
@@ -115,19 +117,7 @@ export class ChangeFeedReader {
     return true;
   }
 
-  private respondWithEntries(
-    after: Version,
-    found: Entry[],
-    { bytesMax }: ChangeFeedReadRequest,
-    done: ChangesCallback,
-  ): void {
-    const entries = takeEntriesWithin(found, bytesMax);
-    const last = entries.at(-1);
-    const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };
-    this.answer(done, { type: 'found', entries, through });
-  }
-
-  private answer(done: ChangesCallback, outcome: ChangesOutcome): void {
+  private answer<T>(done: (outcome: T) => void, outcome: NoInfer<T>): void {
     this.context.answer(() => done(outcome));
   }
 }

@@ -4,27 +4,21 @@
  * delete the dependents first.
  */
 import { toKeyString } from '../../protocol/wire/entry.js';
-import {
-  expiryRecordKey,
-  expiryIndexKey,
-  formatExpiryRecord,
-  parseExpiryRecord,
-} from '../../protocol/model/expiry.js';
+import { expiryRecordKey, expiryIndexKey, formatExpiryRecord } from '../../protocol/model/expiry.js';
 import type { NotApplied, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
 import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/model/dependent-keys.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { notApplied } from './admission.js';
 import {
   isSameVersion,
-  type EvaluationContext,
+  type KeyState,
   currentExpiry,
+  storedExpiry,
   deleteChange,
   noValue,
   putChange,
   type Change,
 } from './ttl-operations.js';
-
-type Rows = (name: Uint8Array) => Row | null;
 
 /** An owner key that could not be deleted or expired, because its dependent keys must be deleted first. */
 export interface BlockingOwner {
@@ -67,8 +61,12 @@ export function hasDependentKeys(marker: Row | null): boolean {
  * Returns whether `key` is currently a dependent of one of the `owners` keys, and so would be deleted with
  * it.
  */
-export function dependsOnAnyOwner(key: Uint8Array, owners: readonly BlockingOwner[], of: Rows): boolean {
-  const owner = currentExpiry(of(key), of(expiryRecordKey(key)))?.owner;
+export function dependsOnAnyOwner(
+  key: Uint8Array,
+  owners: readonly BlockingOwner[],
+  state: KeyState,
+): boolean {
+  const owner = currentExpiry(key, state)?.owner;
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }
 
@@ -76,23 +74,17 @@ export function dependsOnAnyOwner(key: Uint8Array, owners: readonly BlockingOwne
  * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has
  * expired or is itself a dependent, or if `key` has dependents.
  */
-export function attachDependent(
-  key: Uint8Array,
-  owner: Uint8Array,
-  of: Rows,
-  { version, logTime }: EvaluationContext,
-): Change[] | null {
-  const row = of(owner);
-  const lease = currentExpiry(row, of(expiryRecordKey(owner)));
-  const isOver = lease !== null && (lease.owner !== undefined || lease.at <= logTime);
-  if (row === null || isOver || of(dependentsMarkerKey(key)) !== null) return null;
-  const expiryRow = of(expiryRecordKey(key));
-  const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+export function attachDependent(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] | null {
+  const { version, logTime } = state.evaluation;
+  const ownerExpiry = currentExpiry(owner, state);
+  const isUnusable = ownerExpiry !== null && (ownerExpiry.owner !== undefined || ownerExpiry.at <= logTime);
+  if (state.of(owner) === null || isUnusable || state.of(dependentsMarkerKey(key)) !== null) return null;
+  const before = storedExpiry(key, state);
   const expiry = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
   return [
-    putChange(expiryRecordKey(key), expiry, expiryRow === null),
+    putChange(expiryRecordKey(key), expiry, before === null),
     putChange(dependentRecordKey(owner, key), noValue, true),
-    putChange(dependentsMarkerKey(owner), noValue, of(dependentsMarkerKey(owner)) === null),
+    putChange(dependentsMarkerKey(owner), noValue, state.of(dependentsMarkerKey(owner)) === null),
     ...(before === null || before.owner !== undefined ? [] : [deleteChange(expiryIndexKey(before.at, key))]),
   ];
 }
@@ -101,20 +93,11 @@ export function attachDependent(
  * Returns the changes that delete a dependent key with its owner. The key is preserved if it has since been
  * overwritten without that owner.
  */
-export function deleteDependent(
-  key: Uint8Array,
-  owner: Uint8Array,
-  current: Row | null,
-  expiryRow: Row | null,
-): Change[] {
-  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+export function deleteDependent(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] {
+  const expiry = storedExpiry(key, state);
   if (expiry?.owner !== toKeyString(owner)) return [deleteChange(dependentRecordKey(owner, key))];
-  const ends = isSameVersion(current?.version, expiry.version);
-  return [
-    ...(ends ? [deleteChange(key)] : []),
-    deleteChange(expiryRecordKey(key)),
-    deleteChange(dependentRecordKey(owner, key)),
-  ];
+  const records = [deleteChange(expiryRecordKey(key)), deleteChange(dependentRecordKey(owner, key))];
+  return isSameVersion(state.of(key)?.version, expiry.version) ? [deleteChange(key), ...records] : records;
 }
 
 /**
@@ -122,25 +105,18 @@ export function deleteDependent(
  * revive it while its dependent keys are being deleted. Returns null if the key has been renewed or has not
  * expired.
  */
-export function sealExpiredOwner(
-  key: Uint8Array,
-  at: number,
-  current: Row | null,
-  expiryRow: Row | null,
-  { logTime }: EvaluationContext,
-): Change[] | null {
-  const expiry = currentExpiry(current, expiryRow);
-  if (expiry?.at !== at || at > logTime) return null;
-  return expiry.ttlMs === 0
-    ? []
-    : [putChange(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), expiryRow === null)];
+export function sealExpiredOwner(key: Uint8Array, at: number, state: KeyState): Change[] | null {
+  const expiry = currentExpiry(key, state);
+  if (expiry?.at !== at || at > state.evaluation.logTime) return null;
+  if (expiry.ttlMs === 0) return [];
+  return [putChange(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), false)];
 }
 
 /**
  * Returns whether the key has expired and can no longer be renewed, because its dependent keys are being
  * deleted (see {@link sealExpiredOwner}).
  */
-export function isOwnerSealed(current: Row | null, expiryRow: Row | null): boolean {
-  const expiry = currentExpiry(current, expiryRow);
+export function isOwnerSealed(key: Uint8Array, state: KeyState): boolean {
+  const expiry = currentExpiry(key, state);
   return expiry !== null && expiry.owner === undefined && expiry.ttlMs === 0;
 }

@@ -14,7 +14,13 @@ import { entryBytesUpTo, takeEntriesWithin, type Replica } from '../state/replic
 
 const partBytes = 1024 * 1024;
 
+type Report = PeerMessageOf<'report'>;
+
+/** A log sync that a leader is sending to one follower or learner. */
 interface SyncJob {
+  replica: Replica;
+  leader: Leader;
+  progress: FollowerProgress;
   number: number;
   cutTo: number;
   snapshotNumber: number;
@@ -34,12 +40,7 @@ export class LogReconciler {
     private readonly snapshots: SnapshotSender,
   ) {}
 
-  report(
-    message: PeerMessageOf<'report'>,
-    replica: Replica,
-    leader: Leader,
-    progress: FollowerProgress,
-  ): void {
+  report(message: Report, replica: Replica, leader: Leader, progress: FollowerProgress): void {
     if (!leader.ready || progress.state === 'distrusted') return;
     const cutTo = this.cutFor(message, replica, progress);
     if (message.wantsSnapshot) {
@@ -59,7 +60,10 @@ export class LogReconciler {
     }
     progress.syncNumber += 1;
     this.context.changed(replica);
-    this.sendPart(replica, leader, progress, {
+    this.sendPart({
+      replica,
+      leader,
+      progress,
       number: progress.syncNumber,
       cutTo,
       snapshotNumber: message.staged?.number ?? 0,
@@ -73,11 +77,8 @@ export class LogReconciler {
    * Sends a replica the position up to which its log matches the leader's. If the two logs have no epoch in
    * common, the leader's last position is sent instead.
    */
-  compare(
-    from: WorkerId,
-    message: PeerMessageOf<'report' | 'leftOut'>,
-    { partition, log: { durable } }: Replica,
-  ): void {
+  compare(from: WorkerId, message: PeerMessageOf<'report' | 'leftOut'>, { partition, log }: Replica): void {
+    const { durable } = log;
     const throughSeq = findLastCommonPosition(durable, message) ?? durable.lastSeq;
     const { epoch, lastSeq } = message;
     this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });
@@ -87,11 +88,7 @@ export class LogReconciler {
    * Returns the position after which the reporting replica must truncate its log to match the leader's, or
    * null if it needs a snapshot.
    */
-  private cutFor(
-    message: PeerMessageOf<'report'>,
-    replica: Replica,
-    progress: FollowerProgress,
-  ): number | null {
+  private cutFor(message: Report, replica: Replica, progress: FollowerProgress): number | null {
     const { baseSeq } = replica.log.durable;
     if (message.staged !== null) {
       const { atSeq } = message.staged;
@@ -116,18 +113,13 @@ export class LogReconciler {
    *
    * @param paced - True if a tick has passed since the previous segment.
    */
-  private sendPart(
-    replica: Replica,
-    leader: Leader,
-    progress: FollowerProgress,
-    job: SyncJob,
-    paced = false,
-  ): void {
+  private sendPart(job: SyncJob, paced = false): void {
+    const { replica, leader, progress } = job;
     if (replica.leader !== leader || progress.syncNumber !== job.number) return;
     const isLong = job.bytes > this.context.limits.maxSyncBytes;
     if (isLong && replica.log.appliedSeq > job.cutTo) return this.snapshots.offer(replica, leader, progress);
     if (isLong && !paced) {
-      progress.nextPart = () => this.sendPart(replica, leader, progress, job, true);
+      progress.nextPart = () => this.sendPart(job, true);
       return;
     }
     // Keep segments small relative to the limit, so that the leader switches to a snapshot before the
@@ -135,15 +127,13 @@ export class LogReconciler {
     const bytesMax = Math.min(partBytes, this.context.limits.maxSyncBytes / 2);
     const share = this.context.peers.get(progress.id)?.share;
     if (share?.takeSync(bytesMax, job.bytes === 0, this.context.now) === false) {
-      progress.nextPart = () => this.sendPart(replica, leader, progress, job, paced);
+      progress.nextPart = () => this.sendPart(job, paced);
       return;
     }
     // After a snapshot, there may be no entries to send, only the completion flag.
     const complete = job.sentSeq >= job.throughSeq;
     const waiting = complete ? [] : replica.log.slice(job.sentSeq, job.throughSeq);
-    if (waiting !== null) {
-      return this.send(replica, leader, progress, job, takeEntriesWithin(waiting, bytesMax));
-    }
+    if (waiting !== null) return this.send(job, takeEntriesWithin(waiting, bytesMax));
     this.context.emit({
       type: 'readLog',
       partition: replica.partition,
@@ -153,18 +143,13 @@ export class LogReconciler {
         if (replica.leader !== leader || progress.syncNumber !== job.number) return;
         const wanted = entries.filter((entry) => entry.seq <= job.throughSeq);
         if (wanted.length === 0) this.snapshots.offer(replica, leader, progress);
-        else this.send(replica, leader, progress, job, wanted);
+        else this.send(job, wanted);
       },
     });
   }
 
-  private send(
-    replica: Replica,
-    leader: Leader,
-    progress: FollowerProgress,
-    job: SyncJob,
-    entries: Entry[],
-  ): void {
+  private send(job: SyncJob, entries: Entry[]): void {
+    const { replica, leader, progress } = job;
     const previousSeq = job.sentSeq;
     job.sentSeq += entries.length;
     const bytes = entryBytesUpTo(Infinity, entries);
@@ -184,6 +169,6 @@ export class LogReconciler {
       epochStarts: last ? replica.log.durable.epochStarts.slice(-epochStartsMax) : [],
       snapshotNumber: job.snapshotNumber,
     });
-    if (!last) this.sendPart(replica, leader, progress, job);
+    if (!last) this.sendPart(job);
   }
 }

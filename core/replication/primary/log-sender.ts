@@ -13,6 +13,7 @@ import type { ReplicaContext, PeerState } from '../state/replica-context.js';
 import type { Leader, FollowerProgress } from '../state/leader.js';
 import { entryBytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
 import { recordLag } from '../state/replica-lag.js';
+import type { Leadership } from '../roles/leadership.js';
 import type { WriteHandler } from './writes.js';
 
 const messageEntriesBytesMax = 2 * 1024 * 1024;
@@ -36,8 +37,7 @@ export class LogSender {
     private readonly context: ReplicaContext,
     private readonly writes: WriteHandler,
     private readonly snapshots: SnapshotSender,
-    private readonly onAttemptProgress: (replica: Replica, leader: Leader) => void,
-    private readonly stepDown: (replica: Replica, reason: string) => void,
+    private readonly leadership: Leadership,
   ) {}
 
   /**
@@ -64,25 +64,22 @@ export class LogSender {
     if (entries === null) return;
     const lastSeq = replica.log.lastSeq;
     const { stats, now: submittedAt } = this.context;
-    stats.handedOut(leader, leader.loggedSeq, lastSeq, submittedAt);
+    stats.recordSubmitted(leader, leader.loggedSeq, lastSeq, submittedAt);
     leader.loggedSeq = lastSeq;
     const { epoch } = leader;
-    this.context.persist(
-      replica,
-      { type: 'append', partition: replica.partition, epoch, entries },
-      {
-        done: () => {
-          replica.log.markDurable(lastSeq);
-          stats.recordLocalFsync(entries.length, submittedAt, this.context.now);
-          if (replica.leader === leader) this.writes.advanceCommit(replica, leader);
-        },
-        failed: () => {
-          if (isRuleEnabled('failed-append-ends-leadership'))
-            replica.failedAppendEpoch = Math.max(replica.failedAppendEpoch, epoch);
-          this.stepDown(replica, 'the local append failed');
-        },
+    const command = { type: 'append', partition: replica.partition, epoch, entries } as const;
+    this.context.persist(replica, command, {
+      done: () => {
+        replica.log.markDurable(lastSeq);
+        stats.recordLocalFsync(entries.length, submittedAt, this.context.now);
+        if (replica.leader === leader) this.writes.advanceCommit(replica, leader);
       },
-    );
+      failed: () => {
+        if (isRuleEnabled('failed-append-ends-leadership'))
+          replica.failedAppendEpoch = Math.max(replica.failedAppendEpoch, epoch);
+        this.leadership.stepDown(replica, 'the local append failed');
+      },
+    });
   }
 
   /**
@@ -160,10 +157,7 @@ export class LogSender {
   /** Reads entries from disk for a follower that needs entries which are no longer in memory. */
   private readFromDisk(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const fromSeq = progress.nextSeq;
-    if (fromSeq <= replica.log.durable.baseSeq) {
-      this.snapshots.offer(replica, leader, progress);
-      return;
-    }
+    if (fromSeq <= replica.log.durable.baseSeq) return this.snapshots.offer(replica, leader, progress);
     if (!this.mayTake(replica, progress, messageEntriesBytesMax)) return;
     progress.reading = true;
     this.context.emit({
@@ -200,7 +194,7 @@ export class LogSender {
     if (message.leaseMs > 0) this.takeLease(progress, message);
     if (!wasInSync) {
       this.snapshots.end(progress);
-      if (!leader.active) this.onAttemptProgress(replica, leader);
+      if (!leader.active) this.leadership.attemptProgressed(replica, leader);
     }
     if (progress.voter) this.context.stats.recordFollowerAck(leader, progress.matchSeq, this.context.now);
     if (leader.active) this.writes.advanceCommit(replica, leader);
@@ -212,10 +206,8 @@ export class LogSender {
   private takeLease(progress: FollowerProgress, message: PeerMessageOf<'ack'>): void {
     if (message.sentAt <= this.context.leasesFrom && isRuleEnabled('clock-jump-drops-leases')) return;
     const from = isRuleEnabled('grant-echoes-send-time') ? message.sentAt : this.context.now;
-    progress.leaseUntil = Math.max(
-      progress.leaseUntil,
-      from + message.leaseMs - this.context.limits.readLeaseMarginMs,
-    );
+    const until = from + message.leaseMs - this.context.limits.readLeaseMarginMs;
+    progress.leaseUntil = Math.max(progress.leaseUntil, until);
   }
 
   refusal(
@@ -267,20 +259,13 @@ export class LogSender {
     progress.synced = false;
     progress.leaseUntil = -Infinity;
     this.context.changed(replica);
-    this.context.logEvent('peer lost acknowledged entries', {
-      peer: progress.id,
-      partition: replica.partition,
-    });
+    const { partition } = replica;
+    this.context.logEvent('peer lost acknowledged entries', { peer: progress.id, partition });
     this.sendLostEntries(replica, leader, progress);
   }
 
-  private sendLostEntries(replica: Replica, leader: Leader, progress: FollowerProgress): void {
-    this.context.send(progress.id, {
-      type: 'lostEntries',
-      partition: replica.partition,
-      epoch: leader.epoch,
-      seq: progress.matchSeq,
-    });
+  private sendLostEntries({ partition }: Replica, { epoch }: Leader, progress: FollowerProgress): void {
+    this.context.send(progress.id, { type: 'lostEntries', partition, epoch, seq: progress.matchSeq });
   }
 
   /**
@@ -302,10 +287,8 @@ export class LogSender {
   private isIdle(replica: Replica, leader: Leader, progress: FollowerProgress): boolean {
     if (!leader.active || progress.state !== 'inSync' || progress.sentCommitSeq < replica.log.commitSeq)
       return false;
-    return (
-      progress.matchSeq === replica.log.lastSeq &&
-      this.context.now - leader.readAt > this.context.limits.readLeaseIdleTimeoutMs
-    );
+    const { now, limits } = this.context;
+    return progress.matchSeq === replica.log.lastSeq && now - leader.readAt > limits.readLeaseIdleTimeoutMs;
   }
 
   /**
@@ -318,10 +301,8 @@ export class LogSender {
     if (!leader.active || progress.state !== 'inSync' || now < progress.reofferAt) return;
     if (activeTransfers > 0 || diskPressure.mayFill(leader, progress.id)) return;
     progress.reofferAt = now + reofferIntervalMs;
-    this.context.logEvent('offering a snapshot to a follower with a full disk', {
-      peer: progress.id,
-      partition: replica.partition,
-    });
+    const fields = { peer: progress.id, partition: replica.partition };
+    this.context.logEvent('offering a snapshot to a follower with a full disk', fields);
     this.snapshots.offer(replica, leader, progress, true);
   }
 

@@ -22,8 +22,8 @@ export class PeerFlowControl {
   /**
    * Bytes that were admitted in the current step of the state machine. They are not in the send queue yet.
    */
-  private handedBytes = 0;
-  private handedAt = -Infinity;
+  private admittedBytes = 0;
+  private admittedAt = -Infinity;
 
   /** @param queuedBytes - Returns the size of the peer's send queue. */
   constructor(private readonly queuedBytes: () => number) {}
@@ -35,14 +35,14 @@ export class PeerFlowControl {
       this.waiting.add(replica);
       return false;
     }
-    this.handedBytes += bytes;
+    this.admittedBytes += bytes;
     return true;
   }
 
   /** Reserves capacity for a sync segment. Returns false if there is none. */
   takeSync(bytes: number, isFirst: boolean, now: number): boolean {
     if (this.busyBytes(now) >= (isFirst ? syncBytes.first : syncBytes.next)) return false;
-    this.handedBytes += bytes;
+    this.admittedBytes += bytes;
     return true;
   }
 
@@ -50,17 +50,16 @@ export class PeerFlowControl {
   next(now: number): Replica | null {
     this.turnOf = null;
     if (this.waiting.size === 0 || this.busyBytes(now) >= shareBytes) return null;
-    for (const first of this.waiting) {
-      this.turnOf = first;
-      this.waiting.delete(first);
-      break;
-    }
-    return this.turnOf;
+    const [first] = this.waiting;
+    if (first === undefined) return null;
+    this.waiting.delete(first);
+    this.turnOf = first;
+    return first;
   }
 
   private busyBytes(now: number): number {
-    if (now !== this.handedAt) this.handedBytes = 0;
-    this.handedAt = now;
-    return this.handedBytes + this.queuedBytes();
+    if (now !== this.admittedAt) this.admittedBytes = 0;
+    this.admittedAt = now;
+    return this.admittedBytes + this.queuedBytes();
   }
 }

@@ -8,12 +8,7 @@
  * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
  */
 import { toKeyString } from '../../protocol/wire/entry.js';
-import {
-  expiryRecordKey,
-  expiryIndexKey,
-  expiringKeyBytesMax,
-  parseExpiryRecord,
-} from '../../protocol/model/expiry.js';
+import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax } from '../../protocol/model/expiry.js';
 import {
   attemptsKey,
   attemptsExpiryName,
@@ -23,7 +18,7 @@ import {
   toExpiryRecord,
   type JobRecord,
 } from '../../protocol/model/job-records.js';
-import type { Row } from '../../protocol/model/operation.js';
+import type { Row, Version } from '../../protocol/model/operation.js';
 import { claimKey, claimExpiryName, deadLetterKey, originalJobKey } from '../../protocol/model/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
@@ -37,7 +32,9 @@ import {
   deleteChange,
   replaceExpiry,
   type EvaluationContext,
+  type KeyState,
   currentExpiry,
+  storedExpiry,
   noValue,
   type Change,
 } from './ttl-operations.js';
@@ -51,9 +48,8 @@ export interface JobChanges {
   isDeadLettered?: boolean;
 }
 
-/** The partition's rows as of the latest log entry. */
-export interface KeyState {
-  of(key: Uint8Array): Row | null;
+/** The state against which an operation on a job is evaluated. */
+interface JobState extends KeyState {
   /**
    * Returns whether any operation of the transaction has this key. A log entry may change each key only once.
    */
@@ -66,11 +62,12 @@ export interface KeyState {
 interface Target {
   job: Uint8Array;
   current: Row;
-  state: KeyState;
-  evaluation: EvaluationContext;
+  state: JobState;
 }
 
 type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
+
+const undelivered: Progress = { attempts: 0, delivery: null };
 
 /**
  * Maximum total size of the job values that one log entry returns to their queues, in bytes. A single job may
@@ -79,15 +76,11 @@ type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
 const freedBytesMax = 1024 * 1024;
 
 /** Adds a job under the generated key `job`. It is delayed by `by` milliseconds. */
-export function enqueueJob(
-  { contentType, value, by }: TransactionOperation,
-  job: Uint8Array,
-  evaluation: EvaluationContext,
-): JobChanges {
+export function enqueueJob(operation: TransactionOperation, job: Uint8Array, state: JobState): JobChanges {
+  const { contentType, value, by } = operation;
+  const { evaluation } = state;
   const isDelayed = by > 0 && isRuleEnabled('delayed-job-not-early');
-  const delay = isDelayed
-    ? writeRecord(claimExpiryName(job), null, by, { attempts: 0, delivery: null }, evaluation)
-    : [];
+  const delay = isDelayed ? writeRecord(claimExpiryName(job), null, by, undelivered, evaluation) : [];
   return {
     changes: [{ kind: 'put', created: true, key: job, contentType, value }, ...delay],
     row: keyRow(job, evaluation),
@@ -98,20 +91,16 @@ export function enqueueJob(
  * Claims `job`, the first available job of a queue, for a consumer. The claim lasts for the operation's `by`
  * milliseconds.
  */
-export function claimJob(
-  { key: queue, by, value }: TransactionOperation,
-  job: Uint8Array,
-  state: KeyState,
-  evaluation: EvaluationContext,
-): JobChanges {
+export function claimJob(operation: TransactionOperation, job: Uint8Array, state: JobState): JobChanges {
+  const { key: queue, by, value } = operation;
   const current = state.of(job);
   assert(current !== null, 'an available job must exist');
-  const target = { job, current, state, evaluation };
+  const target = { job, current, state };
   const attempts = attemptsOf(target) + 1;
   const delivery = { queueBytes: queue.length, policy: decodeRetryPolicy(value) };
   const isRewritten = isRuleEnabled('claim-changes-version');
-  const version = isRewritten ? evaluation.version : current.version;
-  const held = hold({ ...target, evaluation: { ...evaluation, version } }, by, { attempts, delivery });
+  const version = isRewritten ? state.evaluation.version : current.version;
+  const held = hold(target, by, { attempts, delivery }, version);
   return {
     changes: [...(isRewritten ? rewrite(target) : []), ...held],
     row: { key: job, ...current, version },
@@ -120,16 +109,10 @@ export function claimJob(
 }
 
 /** Extends the claim on the current version of a job, but never shortens it. Returns null if there is none. */
-export function renewClaim(
-  job: Uint8Array,
-  ttlMs: number,
-  current: Row | null,
-  state: KeyState,
-  { logTime }: EvaluationContext,
-): Change[] | null {
-  const held = currentExpiry(current, state.of(claimKey(job)));
+export function renewClaim(job: Uint8Array, ttlMs: number, state: KeyState): Change[] | null {
+  const held = currentExpiry(job, state, claimExpiryName(job));
   if (held === null || isJobDelayRecord(held)) return null;
-  const at = Math.max(held.at, Math.ceil(logTime) + ttlMs);
+  const at = Math.max(held.at, Math.ceil(state.evaluation.logTime) + ttlMs);
   return replaceExpiry(claimExpiryName(job), held, { ...held, at, ttlMs });
 }
 
@@ -140,22 +123,18 @@ export function renewClaim(
  * If the operation's `by` is 0, this happens immediately. Otherwise `by` is the expected expiry time, which
  * must still be current and have passed. If `value` is not empty, the delivery does not count as an attempt.
  */
-export function releaseJob(
-  { key: job, by: at, value }: TransactionOperation,
-  state: KeyState,
-  evaluation: EvaluationContext,
-): JobChanges {
+export function releaseJob({ key: job, by: at, value }: TransactionOperation, state: JobState): JobChanges {
   const stored = state.of(claimKey(job));
   const held = stored === null ? null : parseJobRecord(stored.value);
   const wasRenewed = at !== 0 && held?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
   if (held === null || wasRenewed)
     return { changes: at === 0 ? [] : [deleteChange(expiryIndexKey(at, claimExpiryName(job)))] };
-  if (at > evaluation.logTime) return { changes: [] };
+  if (at > state.evaluation.logTime) return { changes: [] };
   const current = state.of(job);
   // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
   if (current === null || !isSameVersion(current.version, held.version))
-    return { changes: at === 0 ? [] : removeRecord(claimExpiryName(job), stored) };
-  const target = { job, current, state, evaluation };
+    return { changes: at === 0 ? [] : removeRecord(claimExpiryName(job), state) };
+  const target = { job, current, state };
   if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
   return deadLetterIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
 }
@@ -164,14 +143,10 @@ export function releaseJob(
  * Ends a job's claim and postpones its next delivery. The delay is the operation's `by` milliseconds or, if
  * `value` is not empty, the backoff of the retry policy. `min` is a lower bound for the attempt count.
  */
-export function deferJob(
-  { key: job, by, value, min }: TransactionOperation,
-  state: KeyState,
-  evaluation: EvaluationContext,
-): JobChanges {
+export function deferJob({ key: job, by, value, min }: TransactionOperation, state: JobState): JobChanges {
   const current = state.of(job);
   if (current === null) return { changes: [] };
-  const target = { job, current, state, evaluation };
+  const target = { job, current, state };
   const held = recordFor(current, state.of(claimKey(job)));
   const attempts = Math.max(attemptsOf(target), min ?? 0);
   const delayMs = value.length > 0 ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : by;
@@ -179,32 +154,17 @@ export function deferJob(
 }
 
 /** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */
-export function delayWrittenJob(
-  { key: job, by }: TransactionOperation,
-  state: KeyState,
-  evaluation: EvaluationContext,
-): JobChanges {
-  return {
-    changes: writeRecord(
-      claimExpiryName(job),
-      state.of(claimKey(job)),
-      by,
-      { attempts: 0, delivery: null },
-      evaluation,
-    ),
-  };
+export function delayWrittenJob({ key: job, by }: TransactionOperation, state: JobState): JobChanges {
+  const stored = state.of(claimKey(job));
+  return { changes: writeRecord(claimExpiryName(job), stored, by, undelivered, state.evaluation) };
 }
 
 /** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
-export function redriveJob(
-  job: Uint8Array,
-  state: KeyState,
-  evaluation: EvaluationContext,
-): JobChanges | null {
+export function redriveJob(job: Uint8Array, state: JobState): JobChanges | null {
   const [current, original] = [state.of(job), originalJobKey(job)];
   if (current === null || original === null || state.of(original) !== null) return null;
-  const changes = move({ job, current, state, evaluation }, original);
-  return changes === null ? null : { changes, row: keyRow(original, evaluation) };
+  const changes = move({ job, current, state }, original);
+  return changes === null ? null : { changes, row: keyRow(original, state.evaluation) };
 }
 
 /**
@@ -221,13 +181,13 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
   if (delivery === null || !isRuleEnabled('attempts-are-limited')) return null;
   const { queueBytes, policy } = delivery;
   if (policy.maxAttempts === 0 || attempts < policy.maxAttempts) return null;
-  const { job, state, evaluation } = target;
-  const key = deadLetterKey(job, queueBytes, evaluation.version);
+  const { job, state } = target;
+  const key = deadLetterKey(job, queueBytes, state.evaluation.version);
   const moved = move(target, key);
   // A job that cannot be moved stays in the queue, and must not block it.
   if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
-  const changes = [...moved, ...removeRecord(claimExpiryName(job), state.of(claimKey(job)))];
-  return { changes, row: keyRow(key, evaluation), isDeadLettered: true };
+  const changes = [...moved, ...removeRecord(claimExpiryName(job), state)];
+  return { changes, row: keyRow(key, state.evaluation), isDeadLettered: true };
 }
 
 /**
@@ -235,8 +195,8 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
  * `key` is too long. Also returns null if the job has dependent keys or is one, because those relations refer
  * to the job's current key.
  */
-function move({ job, current, state, evaluation }: Target, key: Uint8Array): Change[] | null {
-  const expiry = currentExpiry(current, state.of(expiryRecordKey(job)));
+function move({ job, current, state }: Target, key: Uint8Array): Change[] | null {
+  const expiry = currentExpiry(job, state);
   if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
   if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
   if (state.isNamed(toKeyString(key))) return null;
@@ -244,46 +204,44 @@ function move({ job, current, state, evaluation }: Target, key: Uint8Array): Cha
   const created: Change = { kind: 'put', created: true, key, contentType, value };
   const changes = isRuleEnabled('dead-letter-keeps-job') ? [deleteChange(job), created] : [deleteChange(job)];
   if (expiry === null) return changes;
-  const obsolete = state.of(expiryRecordKey(key));
-  const before = obsolete === null ? null : parseExpiryRecord(obsolete.value);
-  return [...changes, ...replaceExpiry(key, before, { ...expiry, version: evaluation.version })];
+  const moved = { ...expiry, version: state.evaluation.version };
+  return [...changes, ...replaceExpiry(key, storedExpiry(key, state), moved)];
 }
 
 function delay(target: Target, delayMs: number, attempts: number): JobChanges {
   if (delayMs === 0) return makeAvailable(target, attempts);
-  return { changes: [...rewrite(target), ...hold(target, delayMs, { attempts, delivery: null })] };
+  const held = hold(target, delayMs, { attempts, delivery: null }, target.state.evaluation.version);
+  return { changes: [...rewrite(target), ...held] };
 }
 
 /**
  * Returns the changes that make a job unavailable to consumers for `ttlMs`. They write its claim record,
  * which includes the attempt count, and delete the separate record of that count.
  */
-function hold({ job, state, evaluation }: Target, ttlMs: number, progress: Progress): Change[] {
+function hold({ job, state }: Target, ttlMs: number, progress: Progress, version: Version): Change[] {
+  const evaluation = { ...state.evaluation, version };
   return [
     ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, evaluation),
-    ...removeRecord(attemptsExpiryName(job), state.of(attemptsKey(job))),
+    ...removeRecord(attemptsExpiryName(job), state),
   ];
 }
 
 function makeAvailable(target: Target, attempts: number): JobChanges {
-  const { job, state, evaluation } = target;
-  const changes = [...removeRecord(claimExpiryName(job), state.of(claimKey(job))), ...rewrite(target)];
+  const { job, state } = target;
+  const changes = [...removeRecord(claimExpiryName(job), state), ...rewrite(target)];
   if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
   const [stored, progress] = [state.of(attemptsKey(job)), { attempts, delivery: null }];
-  changes.push(...writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, evaluation));
-  return { changes };
+  const count = writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, state.evaluation);
+  return { changes: [...changes, ...count] };
 }
 
 /**
  * Returns the changes that write a job's value again as a new version. The job keeps its TTL, or its owner if
  * it is a dependent key.
  */
-function rewrite({ job, current, state, evaluation }: Target): Change[] {
+function rewrite({ job, current, state }: Target): Change[] {
   const { contentType, value } = current;
-  return [
-    { kind: 'put', created: false, key: job, contentType, value },
-    ...preserveExpiry(job, current, state.of(expiryRecordKey(job)), evaluation),
-  ];
+  return [{ kind: 'put', created: false, key: job, contentType, value }, ...preserveExpiry(job, state)];
 }
 
 function attemptsOf({ job, current, state }: Target): number {
@@ -312,12 +270,10 @@ function writeRecord(
   return replaceExpiry(name, stored === null ? null : parseJobRecord(stored.value), toExpiryRecord(record));
 }
 
-function removeRecord(name: Uint8Array, stored: Row | null): Change[] {
-  if (stored === null) return [];
-  return [
-    deleteChange(expiryRecordKey(name)),
-    deleteChange(expiryIndexKey(parseJobRecord(stored.value).at, name)),
-  ];
+function removeRecord(name: Uint8Array, state: KeyState): Change[] {
+  const record = storedExpiry(name, state);
+  if (record === null) return [];
+  return [deleteChange(expiryRecordKey(name)), deleteChange(expiryIndexKey(record.at, name))];
 }
 
 function keyRow(key: Uint8Array, { version }: EvaluationContext): TransactionRow {

@@ -22,6 +22,9 @@ export interface UnappliedKeyEntries {
   oldest: Entry;
 }
 
+/** The committed but unapplied entries of a key range, by `toKeyString` of their key. */
+export type UnappliedByKey = ReadonlyMap<string, UnappliedKeyEntries>;
+
 const noValue = new Uint8Array(0);
 
 /** Returns a predicate that tests whether a `toKeyString` string is in the range. */
@@ -36,11 +39,7 @@ export function rangePredicate({ start, end }: KeyRange): (key: string) => boole
  *
  * @param recent - The unapplied entries by `toKeyString`. All keys must be in the requested range.
  */
-export function mergeRange(
-  table: TableRange,
-  recent: ReadonlyMap<string, UnappliedKeyEntries>,
-  read: RangeRead,
-): RangeChunk {
+export function mergeRange(table: TableRange, recent: UnappliedByKey, read: RangeRead): RangeChunk {
   const isRead = isReadPart(table, read);
   if (read.wanted === 'count') return { rows: [], count: countOf(table, recent, isRead), next: table.next };
   const found =
@@ -66,11 +65,7 @@ function isReadPart({ next }: TableRange, { isReverse }: RangeRead): (key: strin
   return (key) => (isReverse ? key >= place : key < place);
 }
 
-function countOf(
-  { count }: TableRange,
-  recent: ReadonlyMap<string, UnappliedKeyEntries>,
-  isRead: (key: string) => boolean,
-): number {
+function countOf({ count }: TableRange, recent: UnappliedByKey, isRead: (key: string) => boolean): number {
   let sum = count;
   for (const [key, { newest, oldest }] of recent) {
     if (!isRead(key)) continue;
@@ -91,11 +86,9 @@ export interface KeyedRow {
   text: string;
 }
 
-export function sortRows(rows: readonly RangeRow[], isReverse: boolean): RangeRow[] {
-  return sortKeyedRows(
-    rows.map((row) => ({ row, text: toKeyString(row.key) })),
-    isReverse,
-  );
+function sortRows(rows: readonly RangeRow[], isReverse: boolean): RangeRow[] {
+  const keyed = rows.map((row) => ({ row, text: toKeyString(row.key) }));
+  return sortKeyedRows(keyed, isReverse);
 }
 
 export function sortKeyedRows(named: KeyedRow[], isReverse: boolean): RangeRow[] {

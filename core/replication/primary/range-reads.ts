@@ -6,17 +6,18 @@
 import { assert } from '../../assert.js';
 import { changedKeys } from '../../protocol/wire/entry-changes.js';
 import type { RangeOutcome, RangeRead, TableRange } from '../../protocol/messages/range-read.js';
+import type { KeyRange } from '../../protocol/model/key-range.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { mergeRange, rangePredicate, type UnappliedKeyEntries } from './range-merge.js';
+import { mergeRange, rangePredicate, type UnappliedByKey, type UnappliedKeyEntries } from './range-merge.js';
 import { isServing } from './read-lease.js';
 import { readableSeq, type ReadHandler } from './reads.js';
 
 export type RangeCallback = (outcome: RangeOutcome) => void;
 
-const nothingRecent: ReadonlyMap<string, UnappliedKeyEntries> = new Map();
+const nothingRecent: UnappliedByKey = new Map();
 
 export class RangeReader {
   constructor(
@@ -28,7 +29,7 @@ export class RangeReader {
     const { leader } = replica;
     assert(leader !== null && isServing(replica), 'a linearizable read requires a serving primary');
     const recent = isRuleEnabled('list-includes-unapplied')
-      ? unappliedIn(replica, leader, read, table)
+      ? unappliedIn(replica, leader, read.range, table.appliedSeq)
       : nothingRecent;
     const part = mergeRange(table, recent, read);
     this.reads.confirm<RangeOutcome>(replica, leader, { type: 'found', ...part }, done);
@@ -37,19 +38,14 @@ export class RangeReader {
   /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
   readAsReplica(replica: Replica, read: RangeRead, table: TableRange, done: RangeCallback): boolean {
     if (read.consistency !== 'eventual' || !this.reads.answersAsReplica(replica)) return false;
-    const part = mergeRange(table, committedIn(replica, read, table), read);
+    const part = mergeRange(table, committedIn(replica, read.range, table.appliedSeq), read);
     this.context.answer(() => done({ type: 'found', ...part }));
     return true;
   }
 }
 
 /** Returns the committed but unapplied entries in a range, using the primary's index by key. */
-function unappliedIn(
-  replica: Replica,
-  leader: Leader,
-  { range }: RangeRead,
-  { appliedSeq }: TableRange,
-): Map<string, UnappliedKeyEntries> {
+function unappliedIn(replica: Replica, leader: Leader, range: KeyRange, appliedSeq: number): UnappliedByKey {
   const recent = new Map<string, UnappliedKeyEntries>();
   if (leader.unapplied.size === 0) return recent;
   const isInRange = rangePredicate(range);
@@ -62,10 +58,8 @@ function unappliedIn(
     if (newest === null || newest.seq <= appliedSeq) continue;
     let oldest = newest;
     while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
-    recent.set(key, {
-      newest: replica.log.unappliedAt(newest.seq),
-      oldest: replica.log.unappliedAt(oldest.seq),
-    });
+    const { log } = replica;
+    recent.set(key, { newest: log.unappliedAt(newest.seq), oldest: log.unappliedAt(oldest.seq) });
   }
   return recent;
 }
@@ -74,11 +68,7 @@ function unappliedIn(
  * Returns the committed but unapplied entries in a range by scanning the log tail, which works on any
  * replica.
  */
-function committedIn(
-  replica: Replica,
-  { range }: RangeRead,
-  { appliedSeq }: TableRange,
-): Map<string, UnappliedKeyEntries> {
+function committedIn(replica: Replica, range: KeyRange, appliedSeq: number): UnappliedByKey {
   const recent = new Map<string, UnappliedKeyEntries>();
   const isInRange = rangePredicate(range);
   for (let seq = appliedSeq + 1; seq <= replica.log.durableCommitSeq; seq += 1) {

@@ -36,7 +36,7 @@ export function hasLease(context: ReplicaContext, replica: Replica, leader: Lead
   if (replica.releasedEpoch >= leader.epoch && isRuleEnabled('no-lease-after-release')) {
     return leader.voters.length === 1;
   }
-  const now = isRuleEnabled('lease-checked-after-read') ? context.now : context.earlier;
+  const now = isRuleEnabled('lease-checked-after-read') ? context.now : context.previousStepAt;
   return hasQuorumWhere(leader, (progress) => progress.leaseUntil > now);
 }
 

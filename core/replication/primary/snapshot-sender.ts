@@ -29,13 +29,15 @@ export class SnapshotSender {
    */
   offer(replica: Replica, leader: Leader, progress: FollowerProgress, tableOnly = false): void {
     if (progress.snapshot !== null) {
-      if (progress.snapshot.handle >= 0) this.sendOffer(replica, leader, progress, progress.snapshot);
+      if (progress.snapshot.handle >= 0) this.sendOffer(progress, progress.snapshot);
       return;
     }
     if (replica.tableBusy || this.context.activeTransfers >= this.context.limits.maxConcurrentTransfers)
       return;
     this.context.transferCounter += 1;
     const snapshot: OutgoingSnapshot = {
+      partition: replica.partition,
+      epoch: leader.epoch,
       number: leader.epoch * 1_024 + (this.context.transferCounter % 1_024),
       handle: -1,
       atSeq: replica.log.appliedSeq,
@@ -58,32 +60,16 @@ export class SnapshotSender {
         snapshot.handle = handle;
         snapshot.atSeq = atSeq;
         snapshot.usedAt = this.context.now;
-        this.sendOffer(replica, leader, progress, snapshot);
+        this.sendOffer(progress, snapshot);
       },
     });
   }
 
-  private sendOffer(
-    replica: Replica,
-    leader: Leader,
-    progress: FollowerProgress,
-    snapshot: OutgoingSnapshot,
-  ): void {
-    this.context.send(progress.id, {
-      type: 'snapshotOffer',
-      partition: replica.partition,
-      epoch: leader.epoch,
-      number: snapshot.number,
-      atSeq: snapshot.atSeq,
-    });
+  private sendOffer({ id }: FollowerProgress, { partition, epoch, number, atSeq }: OutgoingSnapshot): void {
+    this.context.send(id, { type: 'snapshotOffer', partition, epoch, number, atSeq });
   }
 
-  pull(
-    message: PeerMessageOf<'snapshotPull'>,
-    replica: Replica,
-    leader: Leader,
-    progress: FollowerProgress,
-  ): void {
+  pull(message: PeerMessageOf<'snapshotPull'>, leader: Leader, progress: FollowerProgress): void {
     const { snapshot } = progress;
     const next = snapshot !== null && message.chunk === snapshot.chunk + 1 && !snapshot.last;
     const sentBefore = snapshot !== null && message.chunk === snapshot.chunk && snapshot.rows !== null;
@@ -99,7 +85,7 @@ export class SnapshotSender {
     snapshot.usedAt = this.context.now;
     if (again) {
       snapshot.resent += 1;
-      return this.sendChunk(replica, leader, progress, snapshot);
+      return this.sendChunk(progress, snapshot);
     }
     if (snapshot.reading) return;
     snapshot.reading = true;
@@ -110,39 +96,22 @@ export class SnapshotSender {
       done: ({ rows, last }) => {
         snapshot.reading = false;
         if (progress.snapshot !== snapshot) return;
-        Object.assign(snapshot, {
-          rows,
-          last,
-          chunk: snapshot.chunk + 1,
-          resent: 0,
-          usedAt: this.context.now,
-        });
+        snapshot.chunk += 1;
+        Object.assign(snapshot, { rows, last, resent: 0, usedAt: this.context.now });
         if (snapshot.chunk >= progress.sentChunks) {
           progress.sentChunks = snapshot.chunk + 1;
           leader.progress += 1;
         }
-        this.sendChunk(replica, leader, progress, snapshot);
+        this.sendChunk(progress, snapshot);
       },
     });
   }
 
-  private sendChunk(
-    replica: Replica,
-    leader: Leader,
-    progress: FollowerProgress,
-    snapshot: OutgoingSnapshot,
-  ): void {
-    if (snapshot.rows === null) return;
-    this.context.stats.snapshotBytesSent += snapshot.rows.length;
-    this.context.send(progress.id, {
-      type: 'snapshotChunk',
-      partition: replica.partition,
-      epoch: leader.epoch,
-      number: snapshot.number,
-      chunk: snapshot.chunk,
-      last: snapshot.last,
-      rows: snapshot.rows,
-    });
+  private sendChunk({ id }: FollowerProgress, snapshot: OutgoingSnapshot): void {
+    const { partition, epoch, number, chunk, last, rows } = snapshot;
+    if (rows === null) return;
+    this.context.stats.snapshotBytesSent += rows.length;
+    this.context.send(id, { type: 'snapshotChunk', partition, epoch, number, chunk, last, rows });
   }
 
   end(progress: FollowerProgress): void {

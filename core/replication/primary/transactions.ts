@@ -3,9 +3,9 @@
  * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
  * atomically.
  */
-import { findKeyChange, packChanges, maxStoredResultBytes } from '../../protocol/wire/entry-changes.js';
+import { findKeyChange, maxStoredResultBytes } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
-import { logClockKey, expiryRecordKey, parseExpiryRecord } from '../../protocol/model/expiry.js';
+import { logClockKey } from '../../protocol/model/expiry.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
@@ -31,6 +31,7 @@ import {
   remainingTtlMsAfter,
   deleteChange,
   type EvaluationContext,
+  storedExpiry,
   noValue,
   type Change,
 } from './ttl-operations.js';
@@ -99,14 +100,11 @@ export function evaluateTransaction(
   evaluation: EvaluationContext,
   headOnly = false,
 ): EvaluatedTransaction {
-  const state = new CurrentState(replica, leader, stored, transaction.operations, headOnly);
+  const state = new CurrentState(replica, leader, stored, evaluation, transaction.operations, headOnly);
   const refused = (outcome: TransactionResult['outcome'], keys: readonly Uint8Array[]) => {
     const rows = state.rowsOf(keys) ?? [];
-    return {
-      changes: [],
-      result: encodeTransactionResult({ outcome, numbers: [], rows }),
-      needSeq: state.newestSeq,
-    };
+    const result = encodeTransactionResult({ outcome, numbers: [], rows });
+    return { changes: [], result, needSeq: state.newestSeq };
   };
   const { conditions, operations, reads } = transaction;
   const isMet = ({ key, version, exists }: Transaction['conditions'][number]) => {
@@ -120,7 +118,7 @@ export function evaluateTransaction(
   const jobs: TransactionRow[] = [];
   let deadLettered = 0;
   for (const operation of operations) {
-    const done = perform(operation, state, evaluation);
+    const done = perform(operation, state);
     // A dependent key can be written without permission to read it, so its row is not returned.
     if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
     // A skipped release is still due, and a later entry will perform it.
@@ -159,25 +157,20 @@ export function evaluateTransaction(
 function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
   const { owners } = state;
   const deleted = owners.filter(({ dueAt }) => dueAt === null);
-  if (!observedKeys(transaction).some((key) => dependsOnAnyOwner(key, deleted, (name) => state.of(name))))
+  if (!observedKeys(transaction).some((key) => dependsOnAnyOwner(key, deleted, state)))
     return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
-  const result = encodeTransactionResult({
-    outcome: 'noOwner',
-    numbers: [readsDeletedDependentCode],
-    rows: [],
-  });
+  const numbers = [readsDeletedDependentCode];
+  const result = encodeTransactionResult({ outcome: 'noOwner', numbers, rows: [] });
   return { changes: [], result, needSeq: state.newestSeq };
 }
+
+type Rejection = Exclude<TransactionResult['outcome'], 'done'>;
 
 interface Performed extends JobChanges {
   numbers?: number[];
 }
 
-function perform(
-  operation: TransactionOperation,
-  state: CurrentState,
-  evaluation: EvaluationContext,
-): Performed | Exclude<TransactionResult['outcome'], 'done'> {
+function perform(operation: TransactionOperation, state: CurrentState): Performed | Rejection {
   const { key, type, by, contentType, value } = operation;
   const current = state.of(key);
   const put = { kind: 'put', created: current === null, key } as const;
@@ -193,120 +186,88 @@ function perform(
       if (typeof number === 'string') return number;
       const digits = keyStringToBytes(String(number));
       const change = { ...put, contentType: current?.contentType ?? contentType, value: digits };
-      const expiryChanges = preserveExpiry(key, current, state.of(expiryRecordKey(key)), evaluation);
-      return { changes: [change, ...expiryChanges], number };
+      return { changes: [change, ...preserveExpiry(key, state)], number };
     }
     case 'limit':
-      return { changes: limit(operation, state, evaluation) };
+      return { changes: limit(operation, state) };
     case 'expire':
-      return state.pending(key) === undefined
-        ? renew(operation, state, evaluation)
-        : setTtl(operation, state, evaluation);
+      return state.pending(key) === undefined ? renew(operation, state) : setTtl(operation, state);
     case 'keep':
     case 'left': {
       if (type === 'keep' && current === null) return 'condition';
-      const expiryRow = state.of(expiryRecordKey(key));
-      const changes = type === 'keep' ? preserveExpiry(key, current, expiryRow, evaluation) : [];
-      return { changes, number: remainingTtlMs(current, expiryRow, evaluation) };
+      const changes = type === 'keep' ? preserveExpiry(key, state) : [];
+      return { changes, number: remainingTtlMs(key, state) };
     }
     case 'end': {
-      const changes = expireIfDue(key, by, current, state.of(expiryRecordKey(key)), evaluation);
+      const changes = expireIfDue(key, by, state);
       if (changes.some((change) => change.key === key)) state.blockIfOwner(key, current, by);
       return { changes };
     }
     case 'tie':
-      return attachToOwner(operation, state, evaluation);
+      return attachToOwner(operation, state);
     case 'endTied':
-      return { changes: deleteDependent(key, value, current, state.of(expiryRecordKey(key))) };
+      return { changes: deleteDependent(key, value, state) };
     case 'close': {
-      const changes = sealExpiredOwner(key, by, current, state.of(expiryRecordKey(key)), evaluation);
+      const changes = sealExpiredOwner(key, by, state);
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
-      return enqueueJob(operation, state.nextJobKey(key, evaluation.version), evaluation);
+      return enqueueJob(operation, state.nextJobKey(key), state);
     case 'claim': {
       const job = state.freeJob(key);
-      return job === null ? { changes: [] } : claimJob(operation, job, state, evaluation);
+      return job === null ? { changes: [] } : claimJob(operation, job, state);
     }
     case 'defer':
       return state.pending(key) === undefined
-        ? deferJob(operation, state, evaluation)
-        : delayWrittenJob(operation, state, evaluation);
+        ? deferJob(operation, state)
+        : delayWrittenJob(operation, state);
     case 'release':
-      return releaseJob(operation, state, evaluation);
+      return releaseJob(operation, state);
     case 'redrive':
-      return redriveJob(key, state, evaluation) ?? 'condition';
+      return redriveJob(key, state) ?? 'condition';
     case 'checkpointClock':
       return { changes: [deleteChange(logClockKey)] };
   }
 }
 
 /** Sets the TTL of a key that an earlier operation of the transaction has written. */
-function setTtl(
-  { key, by }: TransactionOperation,
-  state: CurrentState,
-  evaluation: EvaluationContext,
-): Performed {
-  const current = state.of(key);
-  const expiryRow = state.of(expiryRecordKey(key));
-  if (isOwnerSealed(current, expiryRow))
-    state.blockIfOwner(key, current, parseExpiryRecord(expiryRow?.value ?? noValue).at);
-  return { changes: expireAfter(key, by, evaluation.version, expiryRow, evaluation) };
+function setTtl({ key, by }: TransactionOperation, state: CurrentState): Performed {
+  if (isOwnerSealed(key, state)) state.blockIfOwner(key, state.of(key), storedExpiry(key, state)?.at ?? 0);
+  return { changes: expireAfter(key, by, state.evaluation.version, state) };
 }
 
 /** Extends the claim of a job, or else the TTL of a key. Fails if the key has neither. */
-function renew(
-  { key, by }: TransactionOperation,
-  state: CurrentState,
-  evaluation: EvaluationContext,
-): Performed | 'condition' {
+function renew({ key, by }: TransactionOperation, state: CurrentState): Performed | 'condition' {
   const current = state.of(key);
   if (current === null) return 'condition';
-  const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), current, state, evaluation);
+  const { evaluation } = state;
+  const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), state);
   if (claimed !== null) return { changes: claimed, number: remainingTtlMsAfter(claimed, evaluation) };
-  const expiryRow = state.of(expiryRecordKey(key));
-  if (isOwnerSealed(current, expiryRow)) return 'condition';
-  if (remainingTtlMs(current, expiryRow, evaluation) < 0 && isRuleEnabled('renewal-only-extends'))
-    return 'condition';
-  const changes = expireAfter(key, by, current.version, expiryRow, evaluation);
+  if (isOwnerSealed(key, state)) return 'condition';
+  if (remainingTtlMs(key, state) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
+  const changes = expireAfter(key, by, current.version, state);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
   return state.headOnly ? { changes, numbers: [-1, remainingTtlMsAfter(changes, evaluation)] } : { changes };
 }
 
 /** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */
-function limit(
-  { key, by }: TransactionOperation,
-  state: CurrentState,
-  evaluation: EvaluationContext,
-): Change[] {
+function limit({ key, by }: TransactionOperation, state: CurrentState): Change[] {
   if (state.pending(key)?.created !== true) return [];
-  return expireAfter(key, by, evaluation.version, state.of(expiryRecordKey(key)), evaluation);
+  return expireAfter(key, by, state.evaluation.version, state);
 }
 
 /** Makes a key depend on an owner, which an earlier operation of the transaction may have written. */
-function attachToOwner(
-  { key, value: owner }: TransactionOperation,
-  state: CurrentState,
-  evaluation: EvaluationContext,
-): Performed | 'noOwner' {
+function attachToOwner(operation: TransactionOperation, state: CurrentState): Performed | 'noOwner' {
+  const { evaluation } = state;
   const latest = (name: Uint8Array): Row | null => {
     const change = state.pending(name);
     if (change === undefined) return state.of(name);
     return change.kind === 'delete' ? null : { ...change, version: evaluation.version };
   };
-  const changes = attachDependent(key, owner, latest, evaluation);
+  const changes = attachDependent(operation.key, operation.value, { of: latest, evaluation });
   if (changes === null) return 'noOwner';
   // Dependents of one owner share its marker, and an entry changes each key at most once.
   return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
-}
-
-/** Encodes an evaluated transaction as the value of a log entry. */
-export function encodeEvaluatedTransaction({
-  changes,
-  result,
-  kept = result,
-}: Pick<EvaluatedTransaction, 'changes' | 'result' | 'kept'>): Uint8Array {
-  return packChanges(changes, kept);
 }
 
 /**
@@ -314,20 +275,20 @@ export function encodeEvaluatedTransaction({
  * empty list.
  */
 export function findBlockingOwners(
-  { replica, leader, stored }: { replica: Replica; leader: Leader; stored: StoredRows },
+  replica: Replica,
+  leader: Leader,
+  stored: StoredRows,
+  evaluation: EvaluationContext,
   key: Uint8Array,
   current: Version,
 ): readonly BlockingOwner[] {
-  const state = new CurrentState(replica, leader, stored);
+  const state = new CurrentState(replica, leader, stored, evaluation);
   state.blockIfOwner(key, { version: current }, null);
   return state.owners;
 }
 
 /** Returns the incremented value, or the reason why the increment fails. */
-function incremented(
-  { by, min, max }: TransactionOperation,
-  current: Row | null,
-): number | 'notNumber' | 'outOfBounds' {
+function incremented({ by, min, max }: TransactionOperation, current: Row | null): number | Rejection {
   const text = current === null ? '0' : String.fromCharCode(...current.value.subarray(0, 20));
   const number = integerPattern.test(text) ? Number(text) : NaN;
   if (!Number.isSafeInteger(number)) return 'notNumber';
@@ -353,6 +314,7 @@ class CurrentState {
     private readonly replica: Replica,
     private readonly leader: Leader,
     private readonly stored: StoredRows,
+    readonly evaluation: EvaluationContext,
     private readonly operations: readonly TransactionOperation[] = [],
     readonly headOnly = false,
   ) {}
@@ -393,7 +355,8 @@ class CurrentState {
   }
 
   /** Returns the key for a new job, which sorts behind the queue's other jobs and earlier appends. */
-  nextJobKey(queue: Uint8Array, version: Version): Uint8Array {
+  nextJobKey(queue: Uint8Array): Uint8Array {
+    const { version } = this.evaluation;
     const name = toKeyString(queue);
     const last = this.jobNumbers.get(name) ?? this.leader.queues?.tails.of(name) ?? 0;
     let number = Math.max(version.seq, last + 1);

@@ -21,6 +21,13 @@ export interface EvaluationContext {
   version: Version;
 }
 
+/** The state against which one operation of a transaction is evaluated. */
+export interface KeyState {
+  /** Returns the row of a key as of the latest log entry, or null if the key does not exist. */
+  of(key: Uint8Array): Row | null;
+  readonly evaluation: EvaluationContext;
+}
+
 /** Returns a change that writes an internal bookkeeping key, such as an expiry record. */
 export function putChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
   return { kind: 'put', created, key, contentType: '', value };
@@ -35,9 +42,20 @@ export function isSameVersion(a: Version | null | undefined, b: Version): boolea
   return a?.epoch === b.epoch && a.seq === b.seq;
 }
 
-/** Returns the expiry record of the key's current version, or null if it has none. */
-export function currentExpiry(current: Row | null, expiryRow: Row | null): ExpiryRecord | null {
-  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+/** Returns the stored expiry record of `name`, whichever version it applies to, or null if there is none. */
+export function storedExpiry(name: Uint8Array, state: KeyState): ExpiryRecord | null {
+  const row = state.of(expiryRecordKey(name));
+  return row === null ? null : parseExpiryRecord(row.value);
+}
+
+/**
+ * Returns the expiry record of the key's current version, or null if it has none.
+ *
+ * @param name - The name under which the record is stored, if that is not the key, as for a job's claim.
+ */
+export function currentExpiry(key: Uint8Array, state: KeyState, name = key): ExpiryRecord | null {
+  const current = state.of(key);
+  const expiry = storedExpiry(name, state);
   return expiry !== null && isSameVersion(current?.version, expiry.version) ? expiry : null;
 }
 
@@ -51,43 +69,26 @@ export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next
   return hadTime ? [own, deleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
 }
 
-/**
- * Returns the changes that make `version` of a key expire after `ttlMs`. `expiryRow` is its current expiry
- * record.
- */
-export function expireAfter(
-  key: Uint8Array,
-  ttlMs: number,
-  version: Version,
-  expiryRow: Row | null,
-  { logTime }: EvaluationContext,
-): Change[] {
-  const before = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+/** Returns the changes that make `version` of a key expire after `ttlMs`. */
+export function expireAfter(key: Uint8Array, ttlMs: number, version: Version, state: KeyState): Change[] {
+  const { logTime } = state.evaluation;
+  const before = storedExpiry(key, state);
   // A delayed renewal must not shorten the TTL that a later renewal has set.
   const least = before !== null && isSameVersion(before.version, version) ? before.at : 0;
   return replaceExpiry(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
 }
 
 /** Returns the changes that carry a key's expiry time over to the version being written. */
-export function preserveExpiry(
-  key: Uint8Array,
-  current: Row | null,
-  expiryRow: Row | null,
-  { version }: EvaluationContext,
-): Change[] {
-  const before = currentExpiry(current, expiryRow);
-  return before === null ? [] : replaceExpiry(key, before, { ...before, version });
+export function preserveExpiry(key: Uint8Array, state: KeyState): Change[] {
+  const before = currentExpiry(key, state);
+  return before === null ? [] : replaceExpiry(key, before, { ...before, version: state.evaluation.version });
 }
 
 /** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
-export function remainingTtlMs(
-  current: Row | null,
-  expiryRow: Row | null,
-  { logTime }: EvaluationContext,
-): number {
-  const expiry = currentExpiry(current, expiryRow);
+export function remainingTtlMs(key: Uint8Array, state: KeyState): number {
+  const expiry = currentExpiry(key, state);
   if (expiry === null || expiry.owner !== undefined) return -1;
-  return Math.max(0, Math.floor(expiry.at - logTime));
+  return Math.max(0, Math.floor(expiry.at - state.evaluation.logTime));
 }
 
 /** Returns the milliseconds until the expiry time that the changes of {@link expireAfter} set. */
@@ -100,22 +101,12 @@ export function remainingTtlMsAfter([expiry]: readonly Change[], { logTime }: Ev
  * unless it has since been overwritten without a TTL. If the TTL was renewed, only the obsolete index entry
  * is deleted.
  */
-export function expireIfDue(
-  key: Uint8Array,
-  at: number,
-  current: Row | null,
-  expiryRow: Row | null,
-  evaluation: EvaluationContext,
-): Change[] {
-  const expiry = expiryRow === null ? null : parseExpiryRecord(expiryRow.value);
+export function expireIfDue(key: Uint8Array, at: number, state: KeyState): Change[] {
+  const expiry = storedExpiry(key, state);
   // The index entry may be left over from an earlier expiry time.
   const wasRenewed = expiry?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
   if (expiry === null || wasRenewed) return [deleteChange(expiryIndexKey(at, key))];
-  if (at > evaluation.logTime) return [];
-  const ends = isSameVersion(current?.version, expiry.version);
-  return [
-    ...(ends ? [deleteChange(key)] : []),
-    deleteChange(expiryRecordKey(key)),
-    deleteChange(expiryIndexKey(at, key)),
-  ];
+  if (at > state.evaluation.logTime) return [];
+  const records = [deleteChange(expiryRecordKey(key)), deleteChange(expiryIndexKey(at, key))];
+  return isSameVersion(state.of(key)?.version, expiry.version) ? [deleteChange(key), ...records] : records;
 }

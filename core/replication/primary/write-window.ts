@@ -59,16 +59,11 @@ export class WriteWindow {
   committed(bytes: number, beganAt: number, now: number): void {
     const isFull = this.bytes + bytes > this.limit;
     this.bytes -= bytes;
-    if (now - beganAt <= this.targetMs) {
-      // Grow only a full window: an underused one gives no evidence that a larger one would work.
-      if (isFull)
-        this.limit = Math.min(
-          bytesMax,
-          this.limit + bytes * growth[this.shrunkAt === -Infinity ? 'first' : 'later'],
-        );
-    } else {
-      this.late(beganAt, now);
-    }
+    if (now - beganAt > this.targetMs) return this.late(beganAt, now);
+    // Grow only a full window: an underused one gives no evidence that a larger one would work.
+    if (!isFull) return;
+    const factor = this.shrunkAt === -Infinity ? growth.first : growth.later;
+    this.limit = Math.min(bytesMax, this.limit + bytes * factor);
   }
 
   /**

@@ -3,7 +3,7 @@
  * data gets the next log position and is acknowledged once a quorum has stored it.
  */
 import { assert } from '../../assert.js';
-import { findKeyChange, entryResult } from '../../protocol/wire/entry-changes.js';
+import { findKeyChange, entryResult, packChanges } from '../../protocol/wire/entry-changes.js';
 import { encodeEntry, entryContent, toKeyString, type EntryContent } from '../../protocol/wire/entry.js';
 import { recordIdScope } from '../../protocol/model/idempotency.js';
 import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
@@ -19,12 +19,7 @@ import {
 } from '../state/leader.js';
 import { transactionFormat, type Transaction } from '../../protocol/model/transaction.js';
 import { blockedByOwners } from './dependent-key-operations.js';
-import {
-  evaluateTransaction,
-  findBlockingOwners,
-  encodeEvaluatedTransaction,
-  type StoredRows,
-} from './transactions.js';
+import { evaluateTransaction, findBlockingOwners, type StoredRows } from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
 import type { Applier } from '../table/applier.js';
@@ -60,6 +55,8 @@ export interface StoredWriteState {
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
 
+const notFinalized = notApplied('unavailable', 'the cluster upgrade is not finalized yet');
+
 /** Evaluates writes, appends them to the log and acknowledges them on commit. */
 export class WriteHandler {
   constructor(
@@ -89,12 +86,11 @@ export class WriteHandler {
     if (operation.type === 'delete') {
       if (current === null)
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
-      const rows = operation.mayHaveDependents === true ? stored.rows : undefined;
-      const owners =
-        rows === undefined
-          ? []
-          : findBlockingOwners({ replica, leader, stored: rows }, operation.key, current);
-      if (owners.length > 0) return this.context.answer(() => done(blockedByOwners(owners)));
+      if (operation.mayHaveDependents === true && stored.rows !== undefined) {
+        const evaluation = this.nextEntry(replica, leader);
+        const owners = findBlockingOwners(replica, leader, stored.rows, evaluation, operation.key, current);
+        if (owners.length > 0) return this.context.answer(() => done(blockedByOwners(owners)));
+      }
     }
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
@@ -112,32 +108,16 @@ export class WriteHandler {
     done: WriteCallback,
   ): void {
     if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
-      return this.context.answer(() =>
-        done(notApplied('unavailable', 'the cluster upgrade is not finalized yet')),
-      );
-    const evaluation = {
-      logTime: nextLogTime(this.context, replica),
-      version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
-    };
-    const evaluated = evaluateTransaction(
-      replica,
-      leader,
-      transaction,
-      stored.rows ?? new Map(),
-      evaluation,
-      operation.headOnly,
-    );
-    const { changes, result, needSeq, owners } = evaluated;
+      return this.context.answer(() => done(notFinalized));
+    const rows = stored.rows ?? new Map<string, null>();
+    const evaluation = this.nextEntry(replica, leader);
+    const evaluated = evaluateTransaction(replica, leader, transaction, rows, evaluation, operation.headOnly);
+    const { changes, result, needSeq, owners, kept = result } = evaluated;
     if (owners !== undefined) return this.context.answer(() => done(blockedByOwners(owners)));
     if (changes.length === 0)
       return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
-    const part = {
-      kind: 'changes',
-      created: false,
-      contentType: '',
-      value: encodeEvaluatedTransaction(evaluated),
-      result,
-    } as const;
+    const value = packChanges(changes, kept);
+    const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
     const seq = this.add(replica, leader, operation, stored, part, done);
     this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
     for (const { key, kind } of changes) {
@@ -145,6 +125,11 @@ export class WriteHandler {
       indexUnappliedEntry(leader, text, seq);
       leader.queues?.wrote(text, kind === 'delete');
     }
+  }
+
+  /** Returns the log time and the version that the next log entry will have. */
+  private nextEntry(replica: Replica, { epoch }: Leader) {
+    return { logTime: nextLogTime(this.context, replica), version: { epoch, seq: replica.log.lastSeq + 1 } };
   }
 
   /**
@@ -171,12 +156,10 @@ export class WriteHandler {
       this.context.answer(() => done(notApplied('idempotencyConflict', text)));
       return true;
     }
-    if (inFlight) {
-      const pending = leader.pending.find((write) => write.seq === seq);
-      if (pending !== undefined) {
-        pending.retries.push(done);
-        return true;
-      }
+    const pending = inFlight ? leader.pending.find((write) => write.seq === seq) : undefined;
+    if (pending !== undefined) {
+      pending.retries.push(done);
+      return true;
     }
     const outcome: AppliedOutcome = {
       type: 'applied',

@@ -35,21 +35,13 @@ export class Fencing {
 
   fence(controller: string, request: ControlRequestOf<'fence'>): void {
     const { context } = this;
-    const known = context.ring?.version ?? 0;
-    if (request.ringVersion < known && isRuleEnabled('stale-fence-rejected')) {
-      return this.respond(controller, request.requestId, request.epoch, [], 'the worker has a newer ring');
-    }
+    const { requestId, epoch } = request;
+    const giveUpAt = context.now + 2 * context.limits.fenceTimeoutMs;
+    const fence: Fence = { controller, requestId, epoch, waiting: [], items: [], giveUpAt };
+    if (request.ringVersion < (context.ring?.version ?? 0) && isRuleEnabled('stale-fence-rejected'))
+      return this.respond(fence, 'the worker has a newer ring');
     // On rejection, the controller reloads the ring and sends the version that justifies the epoch.
-    if (!context.mayFollow(request.epoch, controller))
-      return this.respond(controller, request.requestId, request.epoch, [], 'the epoch is out of range');
-    const fence: Fence = {
-      controller,
-      requestId: request.requestId,
-      epoch: request.epoch,
-      waiting: [],
-      items: [],
-      giveUpAt: context.now + 2 * context.limits.fenceTimeoutMs,
-    };
+    if (!context.mayFollow(epoch, controller)) return this.respond(fence, 'the epoch is out of range');
     for (const partition of request.partitions) {
       if (!context.isPartition(partition)) continue;
       const replica = context.replica(partition);
@@ -94,32 +86,18 @@ export class Fencing {
         return false;
       });
       if (fence.waiting.length > 0 && now < fence.giveUpAt) return true;
-      this.respond(fence.controller, fence.requestId, fence.epoch, fence.items, '');
+      this.respond(fence, '');
       return false;
     });
   }
 
-  private respond(
-    controller: string,
-    requestId: number,
-    epoch: number,
-    items: FencedItem[],
-    refused: string,
-  ): void {
+  private respond({ controller, requestId, epoch, items }: Fence, refused: string): void {
     const { storeId, bootCount, runId } = this.context.self;
     this.context.stats.fencesPromised += items.length;
     if (refused !== '') this.context.stats.fencesRefused += 1;
-    this.context.report(controller, {
-      type: 'fenced',
-      requestId,
-      epoch,
-      storeId,
-      bootCount,
-      runId,
-      refused,
-      peerRuns: this.context.peerBoots.all(),
-      items,
-    });
+    const response = { requestId, epoch, storeId, bootCount, runId, refused };
+    const peerRuns = this.context.peerBoots.all();
+    this.context.report(controller, { type: 'fenced', ...response, peerRuns, items });
   }
 }
 

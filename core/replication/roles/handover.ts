@@ -3,32 +3,29 @@
  * serving reads and releases its read leases. It is then fenced as in a failover. If the handover times out,
  * it resumes serving.
  */
-import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
+import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import { sameIdentity } from '../../ring/ring-record.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { WritePause, Leader } from '../state/leader.js';
 import { isServing } from '../primary/read-lease.js';
 import type { Replica } from '../state/replica.js';
 
+type PausedItem = WorkerReportOf<'writesPaused'>['items'][number];
+
 /** Handles `pauseWrites` and `resumeWrites` requests. */
 export class Handover {
   constructor(private readonly context: ReplicaContext) {}
 
-  pauseWrites(controller: string, request: ControlRequestOf<'pauseWrites'>): void {
-    for (const { partition, epoch, target } of request.items) {
+  pauseWrites(controller: string, { requestId, items }: ControlRequestOf<'pauseWrites'>): void {
+    for (const { partition, epoch, target } of items) {
       const replica = this.context.replicas.get(partition);
       const leader = replica?.leader ?? null;
       if (replica === undefined || leader?.epoch !== epoch || !isServing(replica)) {
-        this.answer(controller, request.requestId, {
-          partition,
-          epoch,
-          lastSeq: 0,
-          refused: 'it is not serving',
-        });
+        this.answer(controller, requestId, { partition, epoch, lastSeq: 0, refused: 'it is not serving' });
         continue;
       }
       const giveUpAt = this.context.now + this.context.limits.writePauseTimeoutMs;
-      leader.pause = { controller, requestId: request.requestId, target, giveUpAt, reported: false };
+      leader.pause = { controller, requestId, target, giveUpAt, reported: false };
       this.reportIfCaughtUp(replica, leader, leader.pause);
     }
   }
@@ -57,42 +54,30 @@ export class Handover {
    * that is taking over has them.
    */
   reportIfCaughtUp(replica: Replica, leader: Leader, pause: WritePause): void {
-    if (
-      pause.reported ||
-      replica.log.durable.lastSeq < replica.log.lastSeq ||
-      replica.log.commitSeq < replica.log.lastSeq
-    )
-      return;
+    const { partition, log } = replica;
+    const { lastSeq } = log;
+    if (pause.reported || log.durable.lastSeq < lastSeq || log.commitSeq < lastSeq) return;
     const { self } = this.context;
     const progress = leader.peers.get(pause.target.id);
     const isSelf = sameIdentity(pause.target, self);
-    const caughtUp = progress?.storeId === pause.target.storeId && progress.matchSeq >= replica.log.lastSeq;
+    const caughtUp = progress?.storeId === pause.target.storeId && progress.matchSeq >= lastSeq;
     if (!isSelf && !caughtUp) return;
     pause.reported = true;
     pause.giveUpAt = this.context.now + 2 * this.context.limits.writePauseTimeoutMs;
     this.releaseLeases(replica, leader);
-    const { partition } = replica;
-    const { lastSeq } = replica.log;
     this.answer(pause.controller, pause.requestId, { partition, epoch: leader.epoch, lastSeq, refused: '' });
   }
 
   private releaseLeases(replica: Replica, leader: Leader): void {
-    replica.releasedEpoch = leader.epoch;
+    const { epoch } = leader;
+    replica.releasedEpoch = epoch;
     for (const progress of leader.peers.values()) {
       progress.leaseUntil = -Infinity;
-      this.context.send(progress.id, {
-        type: 'releaseLeases',
-        partition: replica.partition,
-        epoch: leader.epoch,
-      });
+      this.context.send(progress.id, { type: 'releaseLeases', partition: replica.partition, epoch });
     }
   }
 
-  private answer(
-    controller: string,
-    requestId: number,
-    item: { partition: number; epoch: number; lastSeq: number; refused: string },
-  ): void {
+  private answer(controller: string, requestId: number, item: PausedItem): void {
     this.context.report(controller, { type: 'writesPaused', requestId, items: [item] });
   }
 }

@@ -8,7 +8,6 @@ import { entryContent } from '../../protocol/wire/entry.js';
 import { recordIdScope } from '../../protocol/model/idempotency.js';
 import {
   commitQuorum,
-  hasIdentity,
   localStoreKey,
   type ReplicaIdentity,
   type PartitionRecord,
@@ -27,6 +26,8 @@ import { notApplied } from '../primary/admission.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
 type LeadItem = ControlRequestOf<'lead'>['items'][number];
+
+const primaryChanged: WriteOutcome = { type: 'unknown', reason: 'the primary changed' };
 
 /** Manages the leader state of replicas, and resolves the writes that were in flight at a step-down. */
 export class Leadership {
@@ -105,16 +106,8 @@ export class Leadership {
     const epochStarts = [...written.slice(1 - epochStartsMax), { epoch, firstSeq: startSeq }];
     replica.leader = leader;
     const { partition } = replica;
-    const cutTo = startSeq - 1;
-    const command: SyncCommand = {
-      type: 'sync',
-      partition,
-      epoch,
-      cutTo,
-      epochStarts,
-      entries: [],
-      snapshot: null,
-    };
+    const unchanged = { cutTo: startSeq - 1, entries: [], snapshot: null };
+    const command: SyncCommand = { type: 'sync', partition, epoch, epochStarts, ...unchanged };
     replica.log.sync(command);
     this.context.persist(replica, command, {
       done: () => {
@@ -224,18 +217,11 @@ export class Leadership {
     }
     for (const read of leader.reads) this.context.answer(() => read.refuse(reason));
     for (const progress of leader.peers.values()) this.snapshots.end(progress);
-    this.dropUnlogged(replica, leader);
+    // Discard the entries that were never submitted to the log or sent to a peer. They were not applied.
+    if (leader.loggedSeq < replica.log.lastSeq) replica.log.truncate(leader.loggedSeq);
     this.context.changed(replica);
     const { partition } = replica;
     this.context.logEvent('stepped down', { partition, epoch: leader.epoch, reason });
-  }
-
-  /**
-   * Discards entries that were never submitted to the log or sent to a peer. Their writes were not applied.
-   */
-  private dropUnlogged(replica: Replica, leader: Leader): void {
-    if (leader.loggedSeq >= replica.log.lastSeq) return;
-    replica.log.truncate(leader.loggedSeq);
   }
 
   /**
@@ -249,37 +235,28 @@ export class Leadership {
     const isConfirmed = syncedEpoch === record.epoch || !isRuleEnabled('not-applied-needs-ring');
     const settledEpoch = isConfirmed ? syncedEpoch : 0;
     replica.unresolved = replica.unresolved.filter((write) => {
-      if (write.epoch < settledEpoch) return this.settle(replica, write, record);
-      if (this.context.now < write.giveUpAt) return true;
-      this.context.answer(() => write.done({ type: 'unknown', reason: 'the primary changed' }));
+      const isSettled = write.epoch < settledEpoch;
+      if (!isSettled && this.context.now < write.giveUpAt) return true;
+      const outcome = isSettled ? settledOutcome(replica, write, record) : primaryChanged;
+      this.context.answer(() => write.done(outcome));
       return false;
     });
   }
+}
 
-  private settle(replica: Replica, write: UnresolvedWrite, record: PartitionRecord): false {
-    const { done, epoch, seq } = write;
-    if (replica.log.hasDurable(epoch, seq)) this.answerApplied(replica, write, record);
-    else this.context.answer(() => done(notApplied('moved', 'the new primary does not have the write')));
-    return false;
-  }
-
-  private answerApplied({ partition }: Replica, write: UnresolvedWrite, record: PartitionRecord): void {
-    const { epoch, seq, created, result, done } = write;
-    const outcome: WriteOutcome = {
-      type: 'applied',
-      version: { epoch, seq },
-      partition,
-      created,
-      replayed: false,
-      // The ring confirms a leader only after a majority of its voters has the leader's log.
-      acks: commitQuorum(record.voters.length),
-      ...(result === null ? {} : { result }),
-    };
-    this.context.answer(() => done(outcome));
-  }
-
-  /** Returns whether the configuration lists this local store as neither voter nor learner. */
-  isExcluded(record: PartitionRecord, self: ReplicaIdentity): boolean {
-    return !hasIdentity(record.voters, self) && !hasIdentity(record.learners, self);
-  }
+/** Returns the outcome of a write from an earlier epoch, once the log matches that of the new primary. */
+function settledOutcome(replica: Replica, write: UnresolvedWrite, record: PartitionRecord): WriteOutcome {
+  const { epoch, seq, created, result } = write;
+  if (!replica.log.hasDurable(epoch, seq))
+    return notApplied('moved', 'the new primary does not have the write');
+  return {
+    type: 'applied',
+    version: { epoch, seq },
+    partition: replica.partition,
+    created,
+    replayed: false,
+    // The ring confirms a leader only after a majority of its voters has the leader's log.
+    acks: commitQuorum(record.voters.length),
+    ...(result === null ? {} : { result }),
+  };
 }

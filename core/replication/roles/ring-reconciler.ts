@@ -8,6 +8,7 @@ import { decodeRing } from '../../protocol/wire/ring-codec.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { highestRingCounter } from '../../ring/epoch-bounds.js';
 import {
+  hasIdentity,
   sameIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
@@ -17,8 +18,9 @@ import {
 import { isRuleEnabled } from '../../safety-rules.js';
 import { isMember } from '../non-member-filter.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { ReplicaRemoval } from './replica-removal.js';
+import { removeReplica } from './replica-removal.js';
 import type { Leadership } from './leadership.js';
+import type { Leader } from '../state/leader.js';
 import { epochStartsMax } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
 
@@ -26,7 +28,6 @@ export class RingReconciler {
   constructor(
     private readonly context: ReplicaContext,
     private readonly leadership: Leadership,
-    private readonly removal: ReplicaRemoval,
   ) {}
 
   /**
@@ -114,8 +115,7 @@ export class RingReconciler {
       const replica = this.context.replicas.get(partition);
       const record = this.context.ring?.partitions[partition];
       if (replica === undefined || record === undefined || record.epoch < epoch) continue;
-      if (replica.stalled || replica.deleting || !this.leadership.isExcluded(record, this.context.self))
-        continue;
+      if (replica.stalled || replica.deleting || !isExcluded(record, this.context.self)) continue;
       if (this.isSpare(replica, record)) this.deleteIfLeftOut(replica, record);
     }
   }
@@ -128,18 +128,12 @@ export class RingReconciler {
    */
   private isSpare(replica: Replica, { epoch, primary }: PartitionRecord): boolean {
     const { partition, shared } = replica;
-    const { durable } = replica.log;
-    if (shared.epoch === epoch && shared.lastSeq === durable.lastSeq)
+    const { lastSeq, epochStarts: allStarts } = replica.log.durable;
+    if (shared.epoch === epoch && shared.lastSeq === lastSeq)
       return !this.context.eligibility.wouldLose(replica, shared.throughSeq);
-    const epochStarts = durable.epochStarts.slice(-epochStartsMax);
+    const epochStarts = allStarts.slice(-epochStartsMax);
     if (this.context.peers.has(primary.id))
-      this.context.send(primary.id, {
-        type: 'leftOut',
-        partition,
-        epoch,
-        epochStarts,
-        lastSeq: durable.lastSeq,
-      });
+      this.context.send(primary.id, { type: 'leftOut', partition, epoch, epochStarts, lastSeq });
     return false;
   }
 
@@ -151,12 +145,12 @@ export class RingReconciler {
   }
 
   private deleteIfLeftOut(replica: Replica, record: PartitionRecord): void {
-    if (!this.leadership.isExcluded(record, this.context.self)) return;
+    if (!isExcluded(record, this.context.self)) return;
     if (record.epoch < replica.promisedEpoch && isRuleEnabled('delete-at-promise')) return;
     if (holdsNothing(replica) && !replica.stagedRows) return;
     if (replica.tableBusy || replica.writesInFlight > 0 || replica.unresolved.length > 0) return;
     if (replica.leader !== null) this.leadership.stepDown(replica, 'the ring no longer lists this replica');
-    this.removal.remove(replica, record);
+    removeReplica(this.context, replica, record);
   }
 }
 
@@ -164,10 +158,12 @@ function holdsNothing({ log, lostLog }: Replica): boolean {
   return log.syncedEpoch === 0 && log.lastSeq === 0 && !lostLog;
 }
 
-function differs(
-  leader: { voters: ReplicaIdentity[]; learners: ReplicaIdentity[] },
-  { voters, learners }: PartitionRecord,
-): boolean {
+/** Returns whether the configuration lists this local store as neither voter nor learner. */
+function isExcluded(record: PartitionRecord, self: ReplicaIdentity): boolean {
+  return !hasIdentity(record.voters, self) && !hasIdentity(record.learners, self);
+}
+
+function differs(leader: Leader, { voters, learners }: PartitionRecord): boolean {
   return !sameList(leader.voters, voters) || !sameList(leader.learners, learners);
 }
 

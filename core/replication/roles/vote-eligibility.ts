@@ -116,10 +116,9 @@ export class VoteEligibility {
     for (const { position, ...run } of stores) {
       if (run.id === context.self.id) {
         if (!this.isAddressed(run)) continue;
-        if (this.distrustReason !== '')
-          context.logEvent('data loss confirmed; local store may vote again', {
-            previousReason: this.distrustReason,
-          });
+        const previousReason = this.distrustReason;
+        if (previousReason !== '')
+          context.logEvent('data loss confirmed; local store may vote again', { previousReason });
         this.distrustReason = '';
         this.confirm();
       } else if (context.peerBoots.of(run.id, run.storeId)?.runId !== run.runId) {
@@ -160,10 +159,7 @@ export class VoteEligibility {
   recordDefect(defect: string): void {
     if (this.defect !== '') return;
     this.defect = defect;
-    this.context.logEvent('local store must be replaced', {
-      event: 'store_replacement_required',
-      reason: defect,
-    });
+    this.logReplacement(defect);
   }
 
   /**
@@ -188,6 +184,10 @@ export class VoteEligibility {
   private retire(reason: string): void {
     if (this.retirement !== '') return;
     this.retirement = retiringPrefix + reason;
+    this.logReplacement(reason);
+  }
+
+  private logReplacement(reason: string): void {
     this.context.logEvent('local store must be replaced', { event: 'store_replacement_required', reason });
   }
 
@@ -242,24 +242,20 @@ export class VoteEligibility {
 
   report(): WorkerReportOf<'store'> {
     const { storeId, bootCount, runId } = this.context.self;
-    const { home, isVerified: votes } = this;
-    const distrustReason =
-      [this.distrustReason, this.defect, this.retirement].find((reason) => reason !== '') ?? '';
-    const runs = this.runs.map((run) => ({ ...run }));
+    const reasons = [this.distrustReason, this.defect, this.retirement];
+    const quarantined = this.context.diskPressure.quarantined.slice(0, maxReportedQuarantines);
     return {
       type: 'store',
       storeId,
       bootCount,
       runId,
-      home,
+      home: this.home,
       position: this.position(),
-      runs,
-      votes,
-      distrustReason,
+      runs: this.runs.map((run) => ({ ...run })),
+      votes: this.isVerified,
+      distrustReason: reasons.find((reason) => reason !== '') ?? '',
       hasDiskPressure: this.hasDiskPressure,
-      quarantined: this.context.diskPressure.quarantined
-        .slice(0, maxReportedQuarantines)
-        .map((store) => ({ ...store })),
+      quarantined: quarantined.map((store) => ({ ...store })),
     };
   }
 }

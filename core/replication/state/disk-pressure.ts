@@ -39,8 +39,8 @@ const reserveShareMax = 0.05;
  * Fractions of the disk reserve below which even deletes are rejected. `logReserveShare` applies to the space
  * available to the log, and `fileSystemReserveShare` to the free space on the file system.
  */
-const keptShare = 0.5;
-const outsideShare = 0.25;
+const logReserveShare = 0.5;
+const fileSystemReserveShare = 0.25;
 /**
  * Factor by which free space must exceed a threshold before disk pressure is considered over. It keeps the
  * pressure level from flapping with every checkpoint.
@@ -53,7 +53,7 @@ const hysteresis = 1.5;
  * Both are below 1 because the table file never shrinks. Once the table has filled the disk, the log has only
  * the reserve.
  */
-const logShare = { least: 0.75, again: 0.85 };
+const logShare = { reject: 0.75, accept: 0.85 };
 /**
  * Multiple of the disk reserve below which free space counts as scarce. Log entries are then applied to the
  * table without delay, because unapplied entries count against free space.
@@ -71,7 +71,7 @@ const logShareMax = 0.125;
  * Peers that are low on disk space receive no entries while the quorum does not need them. This is how long a
  * write may wait for its quorum, in milliseconds, before it is sent to those peers too.
  */
-const spareMs = 300;
+const quorumWaitMs = 300;
 /**
  * Fraction of the free disk space that one table transaction may write to the WAL. At least
  * `transactionBytesLeast` are always allowed.
@@ -214,8 +214,8 @@ export class DiskPressure {
     const least = reserveBytes * (level === 'none' ? hysteresis : 1);
     const isLow =
       tableFreeBytes < reserveBytes * (level === 'enough' ? 1 : hysteresis) ||
-      logFreeBytes < reserveBytes * (level === 'enough' ? logShare.least : logShare.again);
-    const isFull = logFreeBytes < keptShare * least || freeBytes < outsideShare * least;
+      logFreeBytes < reserveBytes * (level === 'enough' ? logShare.reject : logShare.accept);
+    const isFull = logFreeBytes < logReserveShare * least || freeBytes < fileSystemReserveShare * least;
     if (this.failure !== null || isFull) this.setLevel('none');
     else this.setLevel(isLow ? 'little' : 'enough');
   }
@@ -285,7 +285,7 @@ export class DiskPressure {
   mayFill(leader: Leader, peer: WorkerId): boolean {
     if (this.shortPeers.size === 0 || !this.isShort(peer)) return true;
     const waitingSince = leader.pending[0]?.acceptedAt ?? Infinity;
-    return waitingSince <= this.context.now - spareMs || this.reasonToRefuse(leader, 'put') !== '';
+    return waitingSince <= this.context.now - quorumWaitMs || this.reasonToRefuse(leader, 'put') !== '';
   }
 }
 

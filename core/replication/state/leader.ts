@@ -47,10 +47,6 @@ export interface LagSample {
   lagMs: number;
 }
 
-export function createLagSample(): LagSample {
-  return { seq: 0, setAt: 0, lagMs: 0 };
-}
-
 /** The leader's replication state for one follower or learner. Invariant: `matchSeq < nextSeq`. */
 export interface FollowerProgress {
   readonly id: WorkerId;
@@ -123,6 +119,8 @@ export interface FollowerProgress {
 
 /** The leader's state for one outgoing snapshot transfer. */
 export interface OutgoingSnapshot {
+  partition: number;
+  epoch: number;
   number: number;
   handle: number;
   atSeq: number;
@@ -194,6 +192,7 @@ export interface Leader {
   voters: ReplicaIdentity[];
   learners: ReplicaIdentity[];
   peers: Map<WorkerId, FollowerProgress>;
+  /** The replication round: the number of `append` messages sent so far. Each message carries its round. */
   round: number;
   /** Entries up to this position have been submitted to the local log writer and may be sent to peers. */
   loggedSeq: number;
@@ -220,6 +219,7 @@ export interface Leader {
   wantsRound: boolean;
   /** The `lead` command that started this leadership. Progress is reported to its controller. */
   origin: { controller: string; requestId: number };
+  /** Number of log segments and snapshot chunks sent. The controller extends its timeout while it grows. */
   progress: number;
 }
 
@@ -254,7 +254,7 @@ export function createFollowerProgress(
     snapshot: null,
     sentChunks: 0,
     reofferAt: -Infinity,
-    lag: createLagSample(),
+    lag: { seq: 0, setAt: 0, lagMs: 0 },
     reportedCaughtUp: false,
   };
 }
@@ -291,6 +291,7 @@ export function setConfiguration(
   return gone;
 }
 
+/** Returns whether a follower counts toward a quorum. A learner does not. */
 function counts(progress: FollowerProgress): boolean {
   return progress.voter || !isRuleEnabled('voters-only');
 }

@@ -25,7 +25,7 @@ export type IdempotencyLimits = Pick<
  * Gap between two events, in tick intervals, above which the process is assumed to have been paused. An idle
  * worker that is running handles events more often than this.
  */
-const ticksAwake = 10;
+const pauseThresholdTicks = 10;
 
 /**
  * Adds the time since the previous step to `context.awakeMs`, excluding any process pause. Call this at the
@@ -33,18 +33,14 @@ const ticksAwake = 10;
  */
 export function advanceUptime(context: ReplicaContext, now: number): void {
   const passedMs = now - context.now;
-  const awakeMs = Math.min(passedMs, ticksAwake * context.limits.tickIntervalMs);
+  const awakeMs = Math.min(passedMs, pauseThresholdTicks * context.limits.tickIntervalMs);
   context.awakeMs += isRuleEnabled('log-time-excludes-pauses') ? awakeMs : passedMs;
 }
 
 /** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
-export function resetLogTimeFromEntry(
-  { awakeMs }: ReplicaContext,
-  replica: Replica,
-  newest: Entry | undefined,
-): void {
+export function resetLogTimeFromEntry(context: ReplicaContext, replica: Replica, newest?: Entry): void {
   if (newest === undefined || !isRuleEnabled('log-time-is-monotonic')) return;
-  replica.logTimeAtZero = entryLogTime(newest) - awakeMs;
+  replica.logTimeAtZero = entryLogTime(newest) - context.awakeMs;
 }
 
 /**

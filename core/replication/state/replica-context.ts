@@ -92,7 +92,7 @@ export class ReplicaContext {
    * Time of the previous step. Used only by the mutation test that checks a lease before the read instead of
    * after it.
    */
-  earlier = 0;
+  previousStepAt = 0;
   effects: Effect[] = [];
   ring: RingRecord | null = null;
   readonly replicas = new Map<number, Replica>();
@@ -110,7 +110,7 @@ export class ReplicaContext {
   /** True if the table lags so far behind the log that new entries are rejected. Updated on ticks. */
   lagging = false;
   /** Bytes of entries added to memory since the lag was last measured. Infinity forces a full recount. */
-  takenBytes = Infinity;
+  unmeasuredBytes = Infinity;
   leaving = false;
   /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-barrier.ts`. */
   pausedWrites: (() => void)[] | null = null;
@@ -193,7 +193,7 @@ export class ReplicaContext {
 
   /** Accounts for an entry that was added to memory and will soon be written to disk. */
   recordEntry(entry: Entry): void {
-    this.takenBytes += entry.bytes.length;
+    this.unmeasuredBytes += entry.bytes.length;
     this.diskPressure.recordEntry(entry.bytes.length);
   }
 
@@ -222,9 +222,14 @@ export class ReplicaContext {
    * replicas. An out-of-range epoch is counted and logged.
    */
   mayFollow(epoch: number, from: string): boolean {
-    let known = this.ring?.epochCounter ?? 0;
-    for (const { promisedEpoch } of this.replicas.values()) known = Math.max(known, promisedEpoch);
-    return this.checkEpochRange(epoch, known, from);
+    return this.checkEpochRange(epoch, this.highestEpoch, from);
+  }
+
+  /** The highest epoch that the ring has allocated or that a replica of this worker has promised. */
+  get highestEpoch(): number {
+    let highest = this.ring?.epochCounter ?? 0;
+    for (const { promisedEpoch } of this.replicas.values()) highest = Math.max(highest, promisedEpoch);
+    return highest;
   }
 
   checkEpochRange(epoch: number, known: number, from: string, wall = this.wall): boolean {
@@ -251,21 +256,16 @@ export class ReplicaContext {
    * Submits a replica's command to the log writer. On failure, the replica stalls until its pending commands
    * complete, and its in-memory state is then reset to the durable state.
    */
-  persist(
-    replica: Replica,
-    command: LogCommand,
-    after: { done: () => void; failed: (result: LogResult) => void },
-  ): void {
-    assert(!replica.stalled, 'a stalled replica must not submit log commands', {
-      partition: replica.partition,
-    });
+  persist(replica: Replica, command: LogCommand, after: { done: () => void; failed?: () => void }): void {
+    const { partition } = replica;
+    assert(!replica.stalled, 'a stalled replica must not submit log commands', { partition });
     replica.writesInFlight += 1;
     this.emit({
       type: 'log',
       command,
       done: (result) => {
         replica.writesInFlight -= 1;
-        this.tried(result);
+        this.recordResult(result);
         if (result.status === 'done') {
           after.done();
         } else {
@@ -273,11 +273,11 @@ export class ReplicaContext {
             this.logEvent('log writer rejected a command', { command: command.type, reason: result.reason });
           }
           replica.stalled = true;
-          after.failed(result);
+          after.failed?.();
         }
         if (replica.stalled && replica.writesInFlight === 0) {
           resetToDurable(replica);
-          this.takenBytes = Infinity;
+          this.unmeasuredBytes = Infinity;
         }
       },
     });
@@ -290,7 +290,7 @@ export class ReplicaContext {
   submit(command: LogCommand, onDiskFull: () => void = () => undefined): void {
     const key = settingKey(command);
     const done = (result: LogResult) => {
-      this.tried(result);
+      this.recordResult(result);
       this.unwritten.delete(key);
       if (result.status !== 'full' && result.status !== 'locked') return;
       if (key !== '') this.unwritten.set(key, command);
@@ -310,7 +310,7 @@ export class ReplicaContext {
     for (const command of commands) this.submit(command);
   }
 
-  private tried({ status }: LogResult): void {
+  private recordResult({ status }: LogResult): void {
     if (status !== 'refused') this.diskPressure.recordWrite(status);
   }
 }
@@ -320,14 +320,7 @@ export class ReplicaContext {
  * name supersedes an earlier one. Returns '' if the next boot does not depend on the command.
  */
 function settingKey(command: LogCommand): string {
-  switch (command.type) {
-    case 'peerRun':
-      return `run of ${command.run.id} ${command.run.storeId}`;
-    case 'lease':
-    case 'ring':
-    case 'home':
-      return command.type;
-    default:
-      return '';
-  }
+  const { type } = command;
+  if (type === 'peerRun') return `run of ${command.run.id} ${command.run.storeId}`;
+  return type === 'lease' || type === 'ring' || type === 'home' ? type : '';
 }

@@ -47,16 +47,16 @@ export class ReplicaStats {
   constructor(private readonly timesWrites = true) {}
 
   /** Records that the entries after `afterSeq` are submitted to the local log and the followers. */
-  handedOut(leader: Leader, afterSeq: number, throughSeq: number, now: number): void {
+  recordSubmitted(leader: Leader, afterSeq: number, throughSeq: number, now: number): void {
     if (!this.timesWrites && !this.keepsTimes) return;
-    const { pending, submitted: handedOut } = leader;
+    const { pending, submitted } = leader;
     for (let index = pending.length - 1; index >= 0; index -= 1) {
       const write = pending[index];
       if (write === undefined || write.seq <= afterSeq) break;
       write.submittedAt = now;
       this.queue.record((now - write.acceptedAt) / msPerSecond);
     }
-    if (leader.voters.length > 1) handedOut.push({ throughSeq, count: throughSeq - afterSeq, at: now });
+    if (leader.voters.length > 1) submitted.push({ throughSeq, count: throughSeq - afterSeq, at: now });
   }
 
   recordLocalFsync(count: number, submittedAt: number, now: number): void {
@@ -68,10 +68,10 @@ export class ReplicaStats {
    * measured.
    */
   recordFollowerAck(leader: Leader, seq: number, now: number): void {
-    const { submitted: handedOut } = leader;
-    for (let first = handedOut[0]; first !== undefined && first.throughSeq <= seq; first = handedOut[0]) {
+    const { submitted } = leader;
+    for (let first = submitted[0]; first !== undefined && first.throughSeq <= seq; first = submitted[0]) {
       this.firstFollower.record((now - first.at) / msPerSecond, first.count);
-      handedOut.shift();
+      submitted.shift();
     }
   }
 

@@ -49,8 +49,8 @@ export interface FollowerSyncState {
   progressAt: number;
   /** When the sync completes, the local log is truncated after this position and `buffered` is appended. */
   cutTo: number;
-  gathered: Entry[];
-  gatheredBytes: number;
+  buffered: Entry[];
+  bufferedBytes: number;
   snapshot: IncomingSnapshot | null;
 }
 
@@ -80,7 +80,7 @@ export interface Replica {
    */
   stalled: boolean;
   /** The commit position that was last recorded in the log. */
-  notedSeq: number;
+  persistedCommitSeq: number;
   /**
    * The partition's log time (see `log-time.ts`) minus `ReplicaContext.awakeMs`, or -Infinity if the log time
    * is unknown.
@@ -182,7 +182,7 @@ export function recoveredReplica(found: RecoveredReplica): Replica {
     log: new PartitionLog(found),
     writesInFlight: 0,
     stalled: false,
-    notedSeq: found.commitSeq,
+    persistedCommitSeq: found.commitSeq,
     logTimeAtZero: -Infinity,
     allSeq: 0,
     grants: { epoch: 0, until: -Infinity, olderUntil: -Infinity },

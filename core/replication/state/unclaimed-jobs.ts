@@ -12,7 +12,7 @@ import {
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /** Maximum number of cached jobs per queue. Beyond it, the later half is evicted. */
-const knownMax = 512;
+const cachedJobsMax = 512;
 const queuesMax = 16;
 
 /** The cached unclaimed jobs of one queue. */
@@ -69,9 +69,9 @@ export class UnclaimedJobs {
   }
 
   private evictExcess(): void {
-    if (this.free.length <= knownMax) return;
-    this.unread = this.free[knownMax / 2] ?? null;
-    this.free.length = knownMax / 2;
+    if (this.free.length <= cachedJobsMax) return;
+    this.unread = this.free[cachedJobsMax / 2] ?? null;
+    this.free.length = cachedJobsMax / 2;
   }
 
   /** Returns the index of the first cached job that is not less than `job`. */

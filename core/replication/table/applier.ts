@@ -26,19 +26,19 @@ const pageBytesPerEntry = 12 * 1024;
  * Factor by which free disk space must exceed the estimated size of the unapplied entries for the estimate to
  * be used instead of an exact count.
  */
-const clearlyEnough = 8;
+const estimateSafetyFactor = 8;
 /** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
 const fullRetryMs = 200;
 /**
  * Fractions of `maxApplyLagEntries` and `maxApplyLagBytes` at which entries are applied to the table
  * immediately, without the batching delay.
  */
-const gatheredShare = { entries: 1 / 3, bytes: 1 / 4 };
+const immediateApplyShare = { entries: 1 / 3, bytes: 1 / 4 };
 /**
  * Fraction of `maxApplyLagEntries` that is released from memory at a time, after a batch was applied to the
  * table. Releasing a whole batch would block the event loop for tens of milliseconds.
  */
-const finishedShare = 1 / 120;
+const releaseShare = 1 / 120;
 /**
  * Maximum number of peers whose acknowledged log positions a replica records. It matches the number that fits
  * in a fence response.
@@ -64,7 +64,7 @@ export class Applier {
   /**
    * Maximum estimated WAL usage of one transaction. It is reduced after a transaction runs out of disk space.
    */
-  private aheadBytesMax = Infinity;
+  private walBytesMax = Infinity;
   private retryAt = -Infinity;
   private waitingSinceTurn = 0;
   private readonly turns: ApplySchedule;
@@ -114,9 +114,9 @@ export class Applier {
     const { maxApplyLagEntries, maxApplyLagBytes } = context.limits;
     this.entries = 0;
     for (const { log } of context.replicas.values()) this.entries += log.tail.length;
-    this.bytesAtMost += context.takenBytes;
-    context.takenBytes = 0;
-    const bytesThatMatter = this.isApplying ? maxApplyLagBytes : maxApplyLagBytes * gatheredShare.bytes;
+    this.bytesAtMost += context.unmeasuredBytes;
+    context.unmeasuredBytes = 0;
+    const bytesThatMatter = this.isApplying ? maxApplyLagBytes : maxApplyLagBytes * immediateApplyShare.bytes;
     if (this.bytesAtMost >= bytesThatMatter) this.bytesAtMost = this.countBytes();
     context.lagging = this.entries >= maxApplyLagEntries || this.bytesAtMost >= maxApplyLagBytes;
   }
@@ -128,11 +128,11 @@ export class Applier {
   get canAdmitLargeValue(): boolean {
     const { context } = this;
     const bytesMax = context.limits.maxApplyLagBytes / 2;
-    if (this.bytesAtMost + context.takenBytes < bytesMax) return true;
+    if (this.bytesAtMost + context.unmeasuredBytes < bytesMax) return true;
     if (context.now - this.countedAt >= context.limits.tickIntervalMs) {
       this.bytesAtMost = this.countBytes();
       this.countedAt = context.now;
-      context.takenBytes = 0;
+      context.unmeasuredBytes = 0;
     }
     return this.bytesAtMost < bytesMax;
   }
@@ -150,8 +150,8 @@ export class Applier {
 
   /** Returns an upper bound on the size of the entries in memory. It is exact if disk space is short. */
   private unappliedBytes({ freeBytes }: DiskSpace): number {
-    const atMost = this.bytesAtMost + this.context.takenBytes;
-    const isPlenty = atMost * clearlyEnough <= freeBytes && !this.context.diskPressure.isHigh;
+    const atMost = this.bytesAtMost + this.context.unmeasuredBytes;
+    const isPlenty = atMost * estimateSafetyFactor <= freeBytes && !this.context.diskPressure.isHigh;
     return isPlenty ? atMost : this.countBytes();
   }
 
@@ -170,10 +170,10 @@ export class Applier {
     const batches: Batch[] = [];
     let count = 0;
     let bytes = 0;
-    const aheadBytesMax = Math.min(this.aheadBytesMax, this.context.diskPressure.transactionBytesMax);
-    const aheadBytes = () => bytes + count * pageBytesPerEntry;
+    const walBytesMax = Math.min(this.walBytesMax, this.context.diskPressure.transactionBytesMax);
+    const walBytes = () => bytes + count * pageBytesPerEntry;
     const isLargeEnough = () =>
-      count >= batchEntriesMax || bytes >= batchBytesMax || aheadBytes() >= aheadBytesMax;
+      count >= batchEntriesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
     for (const replica of this.waiting) {
       // A stalled replica's memory is ahead of the disk and is about to be reset.
       if (replica.stalled) continue;
@@ -199,8 +199,8 @@ export class Applier {
       if (isLargeEnough()) break;
     }
     // If the WAL limit cut the batch short, the remaining entries are due immediately.
-    if (aheadBytes() >= aheadBytesMax) this.waitingSince = -Infinity;
-    if (batches.length > 0) this.start(batches, aheadBytes());
+    if (walBytes() >= walBytesMax) this.waitingSince = -Infinity;
+    if (batches.length > 0) this.start(batches, walBytes());
   }
 
   private resetBatchTimer(): void {
@@ -219,12 +219,12 @@ export class Applier {
       now - this.waitingSince >= limits.applyDelayMs ||
       this.turn() !== this.waitingSinceTurn ||
       diskPressure.isScarce ||
-      this.entries >= limits.maxApplyLagEntries * gatheredShare.entries ||
-      this.bytesAtMost >= limits.maxApplyLagBytes * gatheredShare.bytes
+      this.entries >= limits.maxApplyLagEntries * immediateApplyShare.entries ||
+      this.bytesAtMost >= limits.maxApplyLagBytes * immediateApplyShare.bytes
     );
   }
 
-  private start(batches: Batch[], aheadBytes: number): void {
+  private start(batches: Batch[], walBytes: number): void {
     this.isApplying = true;
     this.context.emit({
       type: 'apply',
@@ -232,13 +232,12 @@ export class Applier {
       dataFormat: this.context.ring?.formatVersion ?? oldestFormat,
       done: (outcome) => {
         if (outcome === 'applied') {
-          this.aheadBytesMax *= 2;
+          this.walBytesMax *= 2;
           this.finishing = batches;
-          this.run();
-          return;
+          return this.run();
         }
         this.isApplying = false;
-        this.aheadBytesMax = aheadBytes / 2;
+        this.walBytesMax = walBytes / 2;
         this.retryAt = this.context.now + fullRetryMs;
         for (const batch of batches) this.requeue(batch);
         this.context.diskPressure.recordWrite('full');
@@ -258,7 +257,7 @@ export class Applier {
    * iterations.
    */
   private finishSome(): void {
-    let left = Math.ceil(this.context.limits.maxApplyLagEntries * finishedShare);
+    let left = Math.ceil(this.context.limits.maxApplyLagEntries * releaseShare);
     while (left > 0) {
       const batch = this.finishing.shift();
       if (batch === undefined) break;
@@ -302,13 +301,10 @@ export class Applier {
       const replica = this.context.replicas.get(partition);
       if (replica === undefined || replica.deleting || replica.stalled) continue;
       const seq = Math.min(replica.log.commitSeq, replica.log.durable.lastSeq);
-      if (seq === replica.notedSeq) continue;
-      replica.notedSeq = seq;
-      commits.push({
-        partition,
-        seq,
-        acks: isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [],
-      });
+      if (seq === replica.persistedCommitSeq) continue;
+      replica.persistedCommitSeq = seq;
+      const acks = isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [];
+      commits.push({ partition, seq, acks });
     }
     if (commits.length > 0) this.context.submit({ type: 'note', commits });
   }
@@ -318,10 +314,8 @@ export class Applier {
     const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
     this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
     // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
-    this.historyBytes = Math.min(
-      historyQuotaPerLog(sizes, limits.historyBytes),
-      limits.maxLogBytesPerPartition / 2,
-    );
+    const quota = historyQuotaPerLog(sizes, limits.historyBytes);
+    this.historyBytes = Math.min(quota, limits.maxLogBytesPerPartition / 2);
   }
 
   /**
@@ -344,18 +338,14 @@ export class Applier {
 
   private trim(replica: Replica): void {
     if (replica.tableBusy || replica.deleting || replica.stalled) return;
-    const everyone = replica.leader === null ? replica.allSeq : fullyReplicatedSeq(replica);
     const { limits, diskPressure, peers } = this.context;
     const { log } = replica;
     const { baseSeq } = log.durable;
     const isTooLarge = log.bytes > limits.maxLogBytesPerPartition || diskPressure.isLogTooLarge;
     // A snapshot needs more disk space than the entries that it replaces. When space is low, keep the entries
     // that connected peers need, so that only disconnected peers require a snapshot.
-    const kept = isTooLarge
-      ? pinnedSeq(replica)
-      : diskPressure.isHigh
-        ? connectedPeersSeq(replica, peers)
-        : everyone;
+    const neededSeq = diskPressure.isHigh ? connectedPeersSeq(replica, peers) : fullyReplicatedSeq(replica);
+    const kept = isTooLarge ? pinnedSeq(replica) : neededSeq;
     const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
     const historySeq = isScarce ? Infinity : this.historySeq(log);
     const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
@@ -370,14 +360,9 @@ export class Applier {
 /** Returns the positions that peers acknowledged to this replica, as the current or a former leader. */
 export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] {
   const acks = new Map(replica.acks);
+  const epoch = replica.leader?.epoch ?? 0;
   for (const { id, storeId, matchSeq } of replica.leader?.peers.values() ?? []) {
-    if (matchSeq > 0)
-      acks.set(localStoreKey({ id, storeId }), {
-        id,
-        storeId,
-        epoch: replica.leader?.epoch ?? 0,
-        seq: matchSeq,
-      });
+    if (matchSeq > 0) acks.set(localStoreKey({ id, storeId }), { id, storeId, epoch, seq: matchSeq });
   }
   const all = [...acks.values()];
   if (all.length <= acksMax) return all;

@@ -1,7 +1,7 @@
 /** Registers the worker's metrics, which are read from its components at scrape time. */
 import { slowestLag } from '../../../core/replication/state/replica-lag.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
-import type { Replica } from '../../../core/replication/state/replica.js';
+import { entryBytesUpTo, type Replica } from '../../../core/replication/state/replica.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
 import type { RejectedConfiguration } from '../status/rejected-configuration.js';
@@ -15,7 +15,6 @@ import {
 } from './worker-metrics.js';
 import { stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import type { StatsFs } from 'node:fs';
 import type { StorageStats } from '../../storage/storage-stats.js';
 
 export interface WorkerMetricsSource {
@@ -121,28 +120,17 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
     [{ direction: 'received' }, receiving()],
   ]);
   gaugeSum(storageMetrics.applyLagEntries, applyLag);
-  gaugeSum(storageMetrics.applyLagBytes, ({ log }) =>
-    log.tail.reduce((bytes, entry) => bytes + entry.bytes.length, 0),
-  );
+  gaugeSum(storageMetrics.applyLagBytes, ({ log }) => entryBytesUpTo(Infinity, log.tail));
   gaugeSum(storageMetrics.retained, ({ log }) => log.bytes);
 }
 
 function registerPartitionMetrics(metrics: Metrics, worker: Worker): void {
-  const each = (of: (replica: Replica) => number) => () =>
+  const each = (of: (replica: Replica) => number) =>
     worker.inspect().map((replica) => [{ partition: String(replica.partition) }, of(replica)] as const);
-  metrics.gauge(
-    partitionMetrics.primary,
-    each(({ leader }) => (leader?.active === true ? 1 : 0)),
-  );
-  metrics.gauge(
-    partitionMetrics.epoch,
-    each(({ log }) => log.syncedEpoch),
-  );
-  metrics.total(
-    partitionMetrics.committed,
-    each(({ log }) => log.commitSeq),
-  );
-  metrics.gauge(partitionMetrics.applyLag, each(applyLag));
+  metrics.gauge(partitionMetrics.primary, () => each(({ leader }) => (leader?.active === true ? 1 : 0)));
+  metrics.gauge(partitionMetrics.epoch, () => each(({ log }) => log.syncedEpoch));
+  metrics.total(partitionMetrics.committed, () => each(({ log }) => log.commitSeq));
+  metrics.gauge(partitionMetrics.applyLag, () => each(applyLag));
   metrics.gauge(partitionMetrics.replicaLag, () =>
     worker.inspect().flatMap((replica) => {
       const { leader, partition } = replica;
@@ -153,22 +141,13 @@ function registerPartitionMetrics(metrics: Metrics, worker: Worker): void {
 }
 
 function registerPeerMetrics(metrics: Metrics, { id, worker, peers }: WorkerMetricsSource): void {
-  const each = (of: (load: { queuedBytes: number; idleForMs: number } | null) => number) => () =>
+  const each = (of: (load: { queuedBytes: number; idleForMs: number } | null) => number) =>
     Object.keys(worker.ring()?.members ?? {})
       .filter((peer) => peer !== id)
       .map((peer) => [{ peer }, of(peers.loadOf(peer))] as const);
-  metrics.gauge(
-    peerMetrics.connected,
-    each((load) => (load === null ? 0 : 1)),
-  );
-  metrics.gauge(
-    peerMetrics.lastMessageAge,
-    each((load) => (load?.idleForMs ?? 0) / 1_000),
-  );
-  metrics.gauge(
-    peerMetrics.queue,
-    each((load) => load?.queuedBytes ?? 0),
-  );
+  metrics.gauge(peerMetrics.connected, () => each((load) => (load === null ? 0 : 1)));
+  metrics.gauge(peerMetrics.lastMessageAge, () => each((load) => (load?.idleForMs ?? 0) / 1_000));
+  metrics.gauge(peerMetrics.queue, () => each((load) => load?.queuedBytes ?? 0));
 }
 
 function applyLag({ log }: Replica): number {
@@ -186,10 +165,8 @@ interface StorageMetricsSource {
  * Registers the metrics of the local store: the stats of its storage threads, and file system usage, which is
  * read at scrape time.
  */
-export function registerStorageMetrics(
-  metrics: Metrics,
-  { stats, paths, log, table }: StorageMetricsSource,
-): void {
+export function registerStorageMetrics(metrics: Metrics, source: StorageMetricsSource): void {
+  const { stats, paths, log, table } = source;
   metrics.histogram(storageMetrics.batch, () => stats.commitEntries);
   metrics.histogram(storageMetrics.fsync, () => stats.commitSeconds);
   metrics.histogram(storageMetrics.apply, () => stats.applySeconds);
@@ -210,28 +187,19 @@ export function registerStorageMetrics(
     Promise.all(Object.entries(files).map(async ([file, name]) => [{ file }, await sizeOf(name)] as const)),
   );
   const directory = path.dirname(paths.log);
-  metrics.gauge(
-    storageMetrics.diskFree,
-    async () => (await diskBytes(directory, ({ bavail }) => bavail)) + table.emptyBytes,
-  );
-  metrics.gauge(storageMetrics.diskSize, () => diskBytes(directory, ({ blocks }) => blocks));
+  const freeBytes = async () => (await diskBytes(directory, 'bavail')) + table.emptyBytes;
+  metrics.gauge(storageMetrics.diskFree, freeBytes);
+  metrics.gauge(storageMetrics.diskSize, () => diskBytes(directory, 'blocks'));
 }
 
-async function diskBytes(directory: string, blocksOf: (found: StatsFs) => number): Promise<number> {
-  try {
-    const found = await statfs(directory);
-    return blocksOf(found) * found.bsize;
-  } catch {
-    // Report the value as unknown rather than fail the whole scrape.
-    return NaN;
-  }
+/** Returns the available or total size of a file system, or NaN if it is unknown, so that a scrape succeeds. */
+async function diskBytes(directory: string, blockCount: 'bavail' | 'blocks'): Promise<number> {
+  const found = await statfs(directory).catch(() => null);
+  return found === null ? NaN : found[blockCount] * found.bsize;
 }
 
 /** Returns the size of a file, or 0 if it cannot be read. A WAL file does not always exist. */
 async function sizeOf(file: string): Promise<number> {
-  try {
-    return (await stat(file)).size;
-  } catch {
-    return 0;
-  }
+  const found = await stat(file).catch(() => null);
+  return found?.size ?? 0;
 }

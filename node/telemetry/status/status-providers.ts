@@ -51,15 +51,8 @@ export function createStatusProviders(sources: StatusSources): StatusProviders {
   };
 }
 
-function createLocalState({
-  id,
-  worker,
-  pidOf,
-  reconfigurations,
-  now,
-  tls,
-  rejected,
-}: StatusSources): LocalWorkerState {
+function createLocalState(sources: StatusSources): LocalWorkerState {
+  const { id, worker, pidOf, reconfigurations, now, tls, rejected } = sources;
   return {
     id,
     pid: process.pid,
@@ -89,11 +82,8 @@ function createLocalState({
  */
 function isIsolated(sources: StatusSources): boolean {
   if (sources.worker.controllerCount > 0) return false;
-  const { total, withoutQuorum } = buildStatusResponse(
-    sources.worker.ring(),
-    createLocalState(sources),
-  ).partitions;
-  return withoutQuorum === total;
+  const { partitions } = buildStatusResponse(sources.worker.ring(), createLocalState(sources));
+  return partitions.withoutQuorum === partitions.total;
 }
 
 /**
@@ -117,8 +107,7 @@ export function createWorkerProbes(sources: StatusSources): Probes {
   };
 }
 
-const timeoutMs = 500;
-const bytesMax = 1024 * 1024;
+const fetchLimits = { timeoutMs: 500, maxBytes: 1024 * 1024 };
 
 /**
  * Asks a key's primary where the key is stored (`/v1/explain`). Returns null if that worker does not respond,
@@ -135,11 +124,7 @@ async function fetchExplanationFromPrimary(
   const query = new URLSearchParams({ key: decodeKey(key) });
   try {
     const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
-    const seen = (await fetchFromProcess(keys, {
-      ...request,
-      timeoutMs,
-      maxBytes: bytesMax,
-    })) as KeyExplanation;
+    const seen = (await fetchFromProcess(keys, { ...request, ...fetchLimits })) as KeyExplanation;
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;

@@ -17,11 +17,9 @@ import { parseExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
 import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import { claimKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
+import { packChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
-import {
-  evaluateTransaction,
-  encodeEvaluatedTransaction,
-} from '../../../core/replication/primary/transactions.js';
+import { evaluateTransaction } from '../../../core/replication/primary/transactions.js';
 import { QueueCache } from '../../../core/replication/state/unclaimed-jobs.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
@@ -219,7 +217,7 @@ export class MemoryStore implements KvBackend {
       else this.rows.set(name(key), { version, contentType, value: bytes });
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
-    this.log({ ...entry, contentType: '', value: encodeEvaluatedTransaction({ changes, result, kept }) });
+    this.log({ ...entry, contentType: '', value: packChanges(changes, kept) });
     const fields = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...fields, result };
     this.idempotencyRecords.set(recordIdScope(request), { request, outcome: { ...outcome, result: kept } });

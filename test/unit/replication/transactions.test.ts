@@ -13,7 +13,6 @@ import {
 } from '../../../core/protocol/model/transaction.js';
 import {
   evaluateTransaction,
-  encodeEvaluatedTransaction,
   type EvaluatedTransaction,
 } from '../../../core/replication/primary/transactions.js';
 import type { Leader } from '../../../core/replication/state/leader.js';
@@ -64,9 +63,9 @@ it('the largest allowed transaction fits in one log entry, even if every key has
       [],
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);
-    expect(entryChanges(entryOf(encodeEvaluatedTransaction(evaluated)))).toHaveLength(
-      evaluated.changes.length,
-    );
+    expect(
+      entryChanges(entryOf(packChanges(evaluated.changes, evaluated.kept ?? evaluated.result))),
+    ).toHaveLength(evaluated.changes.length);
   }
 });
 
