@@ -1,7 +1,9 @@
 /**
- * The entry point for every reader of a backup target: verify, full restore, prefix restore and archived
- * history. It selects a recovery point, checks its files and, if they are corrupt, finds the latest point
- * that is intact.
+ * Catalog of the backups and restore points in a backup target. Verification, cluster restore, key restore
+ * and the reading of archived key history all start here.
+ *
+ * The catalog selects a recovery point (a backup plus, optionally, the archived log after it) and checks its
+ * files. If they are corrupt, it finds the latest recovery point that is intact.
  */
 import * as choose from '../../core/backup/choose-backup.js';
 import type {

@@ -122,8 +122,9 @@ function looksLikeBackup(directory: string, files: ReadonlySet<string>): boolean
 }
 
 /**
- * Returns whether a directory's name or file names identify it as a Kvorum backup. A parent directory named
- * `backups` is not sufficient, because other software uses that name too.
+ * Returns whether a directory is certainly a Kvorum backup: it is named like a backup ID, or it contains
+ * backup data files. A parent directory named `backups` is not sufficient, because other software uses that
+ * name too.
  */
 function isCertainlyBackup(directory: string, files: ReadonlySet<string>): boolean {
   return names.isBackupId(basename(directory)) || [...files].some(names.isDataFileName);

@@ -153,8 +153,8 @@ class Verification {
   }
 
   /**
-   * Verifies every restore point, and each backup with the log up to the next backup. Returns the intact
-   * ranges.
+   * Verifies all restore point files, and every backup together with the archived log up to the next backup.
+   * Returns the time ranges that can be restored from intact files.
    */
   private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
     const passed: RecoveryPointRef[] = [];

@@ -30,8 +30,8 @@ export interface RestorePointDraft {
 }
 
 /**
- * Maximum number of files in one restore point. If more accumulate, which takes days without a restore point,
- * a new log range starts.
+ * Maximum number of archived log files that one restore point lists. More accumulate only after days without
+ * a restore point. The files are then discarded, and the archive continues after a gap.
  */
 const filesMax = 20_000;
 const unknown: PartitionState = { sinceSeq: -1, listedSeq: -1, throughSeq: -1 };
@@ -41,9 +41,9 @@ export class ArchivedPositionTracker {
   private files: ArchivedLogFile[] = [];
   /** Number of times that a partition's log was compacted before its entries were archived. */
   lossCount = 0;
-  /** Number of times that a new log range started, in any partition. */
+  /** Number of gaps so far, counted across all partitions. Each gap starts a new contiguous log range. */
   private gaps = 0;
-  /** Value of `gaps` that the latest restore point has recorded. */
+  /** Value of `gaps` when the latest restore point was written. A higher `gaps` means a gap since then. */
   private recordedGaps = 0;
 
   /** @param latest - Positions of the latest restore point, or null to start a new archive. */
@@ -66,7 +66,10 @@ export class ArchivedPositionTracker {
     return Math.max(0, this.partitionStates[partition]?.throughSeq ?? 0);
   }
 
-  /** Records that archiving continues after `afterSeq`. If that is beyond the archived range, it is a gap. */
+  /**
+   * Records that a worker archives the partition's log entries after `afterSeq`. If earlier entries have not
+   * been archived, the archive has a gap, which is counted.
+   */
   recordStart(partition: number, afterSeq: number): void {
     const state = this.partitionStates[partition];
     if (state === undefined || afterSeq <= state.throughSeq) return;
@@ -96,7 +99,10 @@ export class ArchivedPositionTracker {
     if (this.files.length > filesMax) this.restart();
   }
 
-  /** Starts a new log range at the current positions, which does not depend on any file written so far. */
+  /**
+   * Starts a new gap-free range of the log archive at the positions archived so far. Later restore points do
+   * not depend on any file that has already been written.
+   */
   restart(): void {
     this.files = [];
     for (const state of this.partitionStates) state.sinceSeq = state.throughSeq;
@@ -119,7 +125,10 @@ export class ArchivedPositionTracker {
     return (this.partitionStates[partition]?.throughSeq ?? -1) < seq;
   }
 
-  /** Builds the content of the restore point for a cut that the archive has reached. */
+  /**
+   * Builds the content of the restore point for a consistent cut. Every partition must already be archived up
+   * to its position in the cut (see `checkCut`).
+   */
   draft({ positions }: Pick<ConsistentCut, 'positions'>): RestorePointDraft {
     const isFirst = this.gaps > this.recordedGaps;
     // Entries up to `listedSeq` are in files of earlier restore points, which are not part of the new range.

@@ -28,7 +28,10 @@ import {
 import type { ConsistentCut, CutPosition } from './consistent-cut.js';
 import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
 
-/** Takes a consistent cut. `begin` starts or restarts it, and `tick` must then be called on every tick. */
+/**
+ * Takes a consistent cut: one log position per partition, all from the same moment. Call `begin` to start or
+ * restart, then call `tick` periodically until it returns the cut or a failure.
+ */
 export interface ConsistentCutProvider {
   begin(now: number): void;
   tick(now: number): ConsistentCut | 'waiting' | { refused: string };
@@ -41,7 +44,7 @@ export interface BackupMachineOptions {
   run: string;
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: string;
-  /** Directory of this cluster incarnation, relative to the target. */
+  /** Directory in the backup target that contains this cluster's backups. See `timelineDirectory`. */
   directory: string;
   release: string;
   clusterId: string;
@@ -88,7 +91,10 @@ interface PartitionState {
   failingSince: number | null;
   files: BackupFile[];
   position: CutPosition | null;
-  /** Whether the worker dropped the partition after finishing it, so its files cannot reach a later cut. */
+  /**
+   * Whether the worker stopped backing up the partition after it had reached the consistent cut. If the
+   * backup has to take a later cut, the partition must then be read again.
+   */
   isDropped: boolean;
 }
 
@@ -121,9 +127,14 @@ export class BackupMachine {
   private endedAtMs = 0;
   private isTakingCut = false;
   private cut: ConsistentCut | null = null;
-  /** Reason why the backup will have no consistent cut, or '' while one is still possible. */
+  /**
+   * Reason why the backup will have no consistent cut and so be partial, or '' while a cut is still possible.
+   */
   private noCutReason = '';
-  /** Whether the `finish` commands for the current cut have been sent. */
+  /**
+   * Whether the workers have been sent the `finish` command, which makes them back up their logs up to the
+   * consistent cut.
+   */
   private finishing = false;
   private finishingSince = 0;
   /** Number of the current round of `finish` commands. Responses to earlier rounds are ignored. */
@@ -239,7 +250,10 @@ export class BackupMachine {
     else this.cut = found;
   }
 
-  /** Commands each worker to write the entries of its partitions that were committed up to the cut. */
+  /**
+   * Sends each worker the `finish` command: back up the log entries of its partitions up to the consistent
+   * cut.
+   */
   private sendFinish(now: number): void {
     this.finishing = true;
     this.finishingSince = now;
@@ -298,7 +312,8 @@ export class BackupMachine {
   }
 
   /**
-   * Returns the files of the backup. A worker's tail files count only for the partitions that it finished.
+   * Returns the files of the backup. A tail file (the log entries committed while the backup ran) is listed
+   * only for those partitions that its worker has completed.
    */
   private files(): BackupFile[] {
     const own = new Map<WorkerId, number[]>();
@@ -389,7 +404,10 @@ export class BackupMachine {
     part.state = isExhausted ? 'missing' : 'waiting';
   }
 
-  /** Discards the current cut, because rows that are read from now on may be newer than it. */
+  /**
+   * Discards the consistent cut (the log positions at which the backup ends). Call it when a partition must
+   * be read again, because the new rows may be newer than the cut.
+   */
   private discardCut(now: number): void {
     this.isTakingCut = false;
     this.cut = null;

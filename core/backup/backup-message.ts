@@ -1,8 +1,9 @@
 /**
  * Wire format of the controller's full backup commands and of the workers' reports.
  *
- * A backup session is bound to one controller connection. When the connection closes, the worker discards its
- * session state and the controller reassigns its partitions to other workers.
+ * A backup session is one execution of a backup, and is bound to one controller connection. When the
+ * connection closes, the worker discards its session state and the controller reassigns its partitions to
+ * other workers.
  */
 import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/wire/message-fields.js';
 import {
@@ -24,11 +25,11 @@ const filesMax = 1_000_000;
 const partitions = list(partitionCodec, partitionsMax);
 /** The fields that locate the files of a backup or log archive session. */
 export const targetLocation = {
-  /** ID of the session, which belongs to one controller. */
+  /** ID of the backup or log archiving session. A new controller starts a new session. */
   run: identifierCodec,
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: ascii(4_096),
-  /** Directory of this cluster incarnation, relative to the target. */
+  /** Directory in the backup target that contains this cluster's backups and log archive. */
   directory: ascii(512),
 };
 /** Backup ID. */
@@ -57,7 +58,7 @@ const finish = struct({
 });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
 const publish = struct({ ...targetLocation, id, manifest: bytes(messageBytesMax) });
-/** Command to end the session and discard its state. */
+/** Command that ends the backup session. The worker discards its state for that session. */
 const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
@@ -67,10 +68,13 @@ const survey = struct({
   /** The ID of the backup in progress; '' if there is none. */
   busy: id,
   keep: optional(struct(counts)),
-  /** Length of the point-in-time recovery window; null leaves the log archive untouched. */
+  /** How far back point-in-time recovery must reach, in milliseconds. If null, no archived log is deleted. */
   logMs: optional(timeCodec),
 });
-/** Applies a `RetentionPolicy`, then responds like `survey`. Requires the `rpo` capability. */
+/**
+ * Command to delete the backups that the `RetentionPolicy` in `keep` no longer retains, and to list the rest.
+ * It may be sent only to workers that advertise the `rpo` capability.
+ */
 const prune = struct({
   ...targetLocation,
   wallMs: timeCodec,
@@ -117,7 +121,7 @@ const surveyed = struct({
     }),
     10_000,
   ),
-  /** IDs of the backups whose manifests were deleted. */
+  /** IDs of the backups that this command has expired, by removing their manifests. */
   expired: list(id, 10_000),
 });
 

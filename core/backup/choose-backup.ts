@@ -220,7 +220,8 @@ function checkSupported(point: RecoveryPointRef): RecoveryPointRef | SelectionEr
 }
 
 /**
- * Describes an unreadable backup that may be closer to `atMs` than the base of `point`, if there is one.
+ * Returns the error message of an unreadable backup that may be a better match for `atMs` than the backup
+ * that `point` starts from. Returns null if there is no such backup.
  */
 function findSkippedBackup(
   timelines: readonly Timeline[],

@@ -52,7 +52,10 @@ const triesMax = 20;
 const pauseFirstMs = 100;
 const pauseMaxMs = 2_000;
 
-/** Takes a consistent cut, retrying with exponential backoff up to `triesMax` times. */
+/**
+ * Takes a consistent cut: one log position per partition, all from the same moment. After a failure it
+ * retries with exponential backoff, up to `triesMax` times.
+ */
 export class ConsistentCutCoordinator {
   private outcome: ConsistentCutOutcome = { refused: 'no consistent cut was requested' };
   private attempt: Attempt | null = null;
@@ -60,7 +63,7 @@ export class ConsistentCutCoordinator {
   private tries = 0;
   private tryAt = 0;
   private wall = 0;
-  /** Time limit of the write pause in the next attempt. */
+  /** How long workers may pause writes in the next attempt to take a consistent cut, in milliseconds. */
   private holdMs = writePauseMs;
 
   constructor(private readonly dependencies: ConsistentCutDependencies) {}
@@ -167,7 +170,7 @@ export class ConsistentCutCoordinator {
     this.tryAt = now + Math.min(pauseMaxMs, pauseFirstMs * 2 ** (this.tries - 1));
   }
 
-  /** Discards the current attempt, and immediately resumes writes if they are still paused. */
+  /** Aborts the current attempt to take a consistent cut, and resumes writes if they are still paused. */
   private abandon(): void {
     const { attempt } = this;
     this.attempt = null;

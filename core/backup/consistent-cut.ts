@@ -8,19 +8,24 @@
 
 export interface CutPosition {
   partition: number;
-  /** Epoch in which the entry at `seq` was committed. */
+  /** Replication epoch in which the log entry at position `seq` was committed. */
   epoch: number;
   seq: number;
 }
 
 export interface ConsistentCut {
-  /** Time of the cut on the controller's wall clock, in milliseconds since the Unix epoch. */
+  /**
+   * Time at which the positions were taken, in milliseconds since the Unix epoch on the controller's clock.
+   */
   wallMs: number;
   /** Positions of all partitions, sorted by partition. */
   positions: CutPosition[];
 }
 
-/** How long a worker pauses writes for a cut before it resumes them automatically. */
+/**
+ * Default time limit for a worker's write pause during a consistent cut, in milliseconds. The worker then
+ * resumes writes without waiting for the controller.
+ */
 export const writePauseMs = 50;
 /**
  * Maximum duration for which the controller may ask workers to pause writes for a consistent cut, in

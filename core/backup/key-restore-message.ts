@@ -23,7 +23,7 @@ export const maxSampleKeys = 10;
 const names = list(keyCodec, maxSampleKeys);
 
 const work = struct({
-  /** ID of this attempt at the restore. */
+  /** ID of this execution of the key restore. A restore that is resumed gets a new ID. */
   run: identifierCodec,
   /** The restore source: a `RestoreSpec` serialized as ASCII JSON. */
   wanted: ascii(8_192),
@@ -34,7 +34,7 @@ const work = struct({
   /** Whether an existing key with a different value is kept or overwritten. */
   existing: stringEnum(['keep', 'replace']),
   isDryRun: boolean,
-  /** Number of the backup's partitions that earlier attempts have completed. */
+  /** Number of partitions to skip, because their keys were restored before the restore was interrupted. */
   from: u32,
 });
 

@@ -24,43 +24,50 @@ const partitionsMax = 65_536;
 const rangesMax = 1_000_000;
 const location = {
   ...targetLocation,
-  /** Timeline number. Entries archived on another timeline are not part of this archive. */
+  /**
+   * Number that changes with every confirmed data loss (see `RestorePoint.branch`). Entries that were
+   * archived under another number are not part of this archive.
+   */
   branch: positionCodec,
 };
 const positions = list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax);
 
 /**
- * Command to store the entries buffered for the previous controller, report all stored files, and stop
- * following the partitions.
+ * Command with which a new controller takes over log archiving. The worker stores the entries that it
+ * buffered for the previous controller, reports all stored files, and stops archiving its partitions.
  */
 const gather = struct(location);
 /**
- * Command to archive the committed entries of these partitions after the given positions. With `takesGap`,
- * the worker accepts a partition even if its log starts later, because no other replica has more.
+ * Command to archive the committed entries of each listed partition after position `seq`. A worker whose log
+ * no longer reaches back to `seq` rejects the partition, unless `takesGap` is set because no other replica
+ * has those entries either.
  */
 const follow = struct({
   ...location,
   items: list(struct({ partition: partitionCodec, seq: positionCodec, takesGap: boolean }), partitionsMax),
 });
-/** Command to close the current file once it reaches these positions, or immediately if `items` is empty. */
+/**
+ * Command to close and store the log file being written, as soon as it contains each listed partition up to
+ * position `seq`. If `items` is empty, the file is stored immediately.
+ */
 const seal = struct({ run: identifierCodec, items: positions });
-/** Command to write a restore point. `content` is a `RestorePoint` serialized as ASCII JSON. */
+/** Fields of the commands that write a restore point. `content` is a `RestorePoint` as ASCII JSON. */
 const markFields = { ...location, number: positionCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
 const mark = struct(markFields);
 /**
- * Like `mark`, but first checks that the files on which the restore point depends still exist. Requires the
- * `rpo` capability.
+ * Command to write a restore point after checking that the files on which it depends still exist. It may be
+ * sent only to workers that advertise the `rpo` capability. Other workers are sent `mark`.
  */
 const checkedMark = struct({
   ...markFields,
-  /** Whether the restore point continues a log range, in which case the previous one must exist. */
+  /** Whether the restore point follows the previous one without a gap. If so, the previous one must exist. */
   continues: boolean,
   /** ID of the latest base backup, or '' if none is known. */
   base: ascii(64),
 });
 /** Command to look up the latest restore point. */
 const findLatest = struct(location);
-/** Command to end the session and discard its state. */
+/** Command that ends the log archiving session. The worker discards its state for that session. */
 const end = struct({ run: identifierCodec });
 
 export const logArchiveCommandCodec = taggedUnion({
@@ -78,11 +85,17 @@ export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
   { type: T }
 >;
 
-/** Reports the positions after which the worker archives these partitions, initially or following a gap. */
+/**
+ * Reports that the worker archives each listed partition after position `seq`. It is sent when archiving
+ * starts, and again after a gap.
+ */
 const following = struct({ run: identifierCodec, items: positions });
-/** Reports that the worker's logs of these partitions start too late. Other replicas may have more. */
+/**
+ * Reports that the worker cannot archive the listed partitions, because its logs no longer contain the
+ * requested entries. Other replicas may still have them.
+ */
 const short = struct({ run: identifierCodec, partitions: list(partitionCodec, partitionsMax) });
-/** Reports that the worker no longer archives these partitions. */
+/** Reports that the worker has stopped archiving the listed partitions, so that they must be reassigned. */
 const lost = struct({
   run: identifierCodec,
   partitions: list(partitionCodec, partitionsMax),
@@ -111,7 +124,7 @@ const latest = struct({
   reason: ascii(512),
   /** Highest restore point number in the target, or 0 if there is none. */
   number: positionCodec,
-  /** The latest restore point, or null if there is no readable one. */
+  /** Summary of the latest restore point in the backup target, or null if there is no readable one. */
   newest: optional(
     struct({
       first: positionCodec,

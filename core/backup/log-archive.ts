@@ -62,11 +62,17 @@ interface Writing {
 }
 
 type Step =
-  /** `completed` holds the workers that have reported all their files. */
+  /**
+   * Collects the files that workers archived for the previous controller. `completed` holds the workers that
+   * have reported all their files.
+   */
   | { type: 'gathering'; requested: Set<WorkerId>; completed: Set<WorkerId>; until: number }
   | { type: 'resting' }
   | { type: 'taking' }
-  /** `requested` holds the workers that were sent a `seal` command for this cut. */
+  /**
+   * Waits until the log is archived up to `cut`. `requested` holds the workers that were asked to store their
+   * current file.
+   */
   | { type: 'reaching'; cut: ConsistentCut; requested: Set<WorkerId>; since: number }
   | ({ type: 'writing' } & Writing);
 
@@ -95,14 +101,23 @@ export class LogArchive {
   private readonly involved = new Set<WorkerId>();
   /** Message that describes the latest problem, or '' if there is none. */
   reason = '';
-  /** ID of the latest base backup, which is checked with every restore point, or '' if none is known. */
+  /**
+   * ID of the latest full backup that the archived log extends, or '' if none is known. Workers check that
+   * this backup is still usable whenever they write a restore point.
+   */
   baseId = '';
-  /** Monotonic time since which every consistent cut has failed; null if the last one succeeded. */
+  /**
+   * Monotonic time since which all attempts to take a consistent cut for a restore point have failed. Null if
+   * the latest attempt succeeded.
+   */
   refusedSince: number | null = null;
   private startedAt = 0;
   /**
-   * Counts of `requestRestorePoint` calls: all of them (`made`), those before the restore point in progress
-   * began (`started`), and those that a written restore point covers (`served`).
+   * Counts of `requestRestorePoint` calls:
+   *
+   * - `made`: all calls.
+   * - `started`: the calls made before work on the current restore point began.
+   * - `served`: the calls that a written restore point has satisfied.
    */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
@@ -122,7 +137,10 @@ export class LogArchive {
     return this.range.sinceMs;
   }
 
-  /** Number of gaps in the archive, caused by log compaction or by a restore point that disappeared. */
+  /**
+   * Number of gaps in the log archive. A gap occurs when a log is compacted before it was archived, or when a
+   * restore point disappears from the backup target.
+   */
   get lossCount(): number {
     return (this.positions?.lossCount ?? 0) + this.breakCount;
   }
@@ -366,8 +384,9 @@ export class LogArchive {
   }
 
   /**
-   * Returns whether the restore point belongs to the current timeline. If it is beyond the end of a primary's
-   * log, it was written before the cluster was rolled back to an earlier state.
+   * Returns whether the cluster's current state continues from a restore point, so that the log archive can
+   * continue from it too. A restore point beyond the end of a primary's log was written before the cluster
+   * was rolled back to an earlier state.
    */
   private isOnTimeline(
     { branch, partitions }: LatestRestorePoint,
@@ -399,7 +418,10 @@ export class LogArchive {
     this.waitUntil(this.startedAt + everyMs - leadMs);
   }
 
-  /** Starts a new log range: the target has lost the previous restore point, and possibly everything else. */
+  /**
+   * Handles a report that the previous restore point is missing from the backup target. Other files may be
+   * missing too, so the archive starts over after a gap.
+   */
   private broken({ number }: LogArchiveReportOf<'broken'>, now: number): void {
     if (this.step.type !== 'writing' || this.step.restorePoint.number !== number) return;
     this.reason = 'The latest restore point has disappeared from the target.';

@@ -47,14 +47,20 @@ export interface Manifest {
   /** Start time on the controller's wall clock, in milliseconds since the Unix epoch. */
   begunAtMs: number;
   endedAtMs: number;
-  /** Time until which the backup is retained regardless of the retention policy, or 0 if none was set. */
+  /**
+   * Time until which the backup is retained regardless of the retention policy, in milliseconds since the
+   * Unix epoch. 0 if no such time was requested.
+   */
   keepUntilMs: number;
   /** The ring's data format version, which determines what the files may contain. */
   dataFormat: number;
   partitionCount: number;
   /** Upper bound of all epochs allocated in the cluster so far. */
   highestEpoch: number;
-  /** Time of the consistent cut, or null if the backup has none. */
+  /**
+   * The moment whose state all partitions of the backup reflect (the consistent cut), or null if the
+   * partitions do not reflect a single moment.
+   */
   mark: { wallMs: number } | null;
   /** Final log position of each partition in the backup. */
   partitions: CutPosition[];
@@ -129,7 +135,7 @@ export function totalBackupBytes({ files }: Pick<Manifest, 'files'>): number {
   return files.reduce((total, { bytes }) => total + bytes, 0);
 }
 
-/** Returns the partitions that are missing from the backup. */
+/** Returns the numbers of the cluster's partitions that a partial backup does not contain. */
 export function missingPartitions({ partitionCount, partitions }: Manifest): number[] {
   const present = new Set(partitions.map(({ partition }) => partition));
   return Array.from({ length: partitionCount }, (_, partition) => partition).filter(

@@ -37,7 +37,9 @@ export interface RecoveryWindow {
 /** A recovery point: a base backup, optionally rolled forward to a restore point. */
 export interface RecoveryPointRef {
   backup: StoredBackup;
-  /** Restore point up to which the log is replayed, or null if the backup alone is sufficient. */
+  /**
+   * Restore point up to which the archived log is replayed on top of the backup, or null if none is replayed.
+   */
   restorePoint: RestorePointFile | null;
   wallMs: number;
 }
@@ -51,7 +53,10 @@ export function parentTimelineDirectory(directory: string): string {
 
 const cutTimeOf = ({ manifest }: StoredBackup): number => manifest.mark?.wallMs ?? 0;
 
-/** Returns the backups that can be rolled forward to the last restore point of the range, newest first. */
+/**
+ * Returns the backups from which the archived log can be replayed to the end of the given gap-free log range,
+ * newest first.
+ */
 function listBaseBackups(
   { directory, restorePoints, last }: ContiguousLogRange,
   backups: readonly StoredBackup[],
@@ -140,7 +145,10 @@ export function formatRecoveryPoint({
   return `${backup.directory}${restorePointSeparator}${restorePoint.name.split('/').at(-1) ?? ''}`;
 }
 
-/** Parses the output of {@link formatRecoveryPoint}. `mark` is relative to the target, or null if absent. */
+/**
+ * Parses the output of {@link formatRecoveryPoint}. `restorePoint` is the file name of the restore point
+ * relative to the backup target, or null if there is none.
+ */
 export function parseRecoveryPoint(text: string): { directory: string; restorePoint: string | null } {
   const at = text.indexOf(restorePointSeparator);
   if (at < 0) return { directory: text, restorePoint: null };

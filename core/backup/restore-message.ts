@@ -38,9 +38,14 @@ export const restoreReportCodec = struct({
     struct({
       folder,
       partitionCount: u32,
-      /** Upper bound of all epochs allocated before the backup completed. */
+      /**
+       * Upper bound of all replication epochs that the original cluster had allocated by the recovery point.
+       */
       highestEpoch: positionCodec,
-      /** Time of the recovery point and of the backup's completion, on the original cluster's clocks. */
+      /**
+       * Time as of which the data is restored (`instantMs`) and time at which the backup completed
+       * (`endedAtMs`), both on the original cluster's clocks.
+       */
       instantMs: timeCodec,
       endedAtMs: timeCodec,
     }),

@@ -25,7 +25,10 @@ import { isSafePath, timelineDirectory } from './target-layout.js';
  */
 export type ArchivedLogFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
 
-/** A partition's position at the cut. The archive contains all of its entries after `sinceSeq`. */
+/**
+ * A partition's log position (`epoch`, `seq`) at a restore point. The log archive contains all of the
+ * partition's entries from after `sinceSeq` up to that position.
+ */
 export type ArchivedPosition = [epoch: number, seq: number, sinceSeq: number];
 
 /** A restore point, as stored in the backup target. */
@@ -35,21 +38,29 @@ export interface RestorePoint {
   release: string;
   /** Sequence number, one higher than that of the previous restore point. */
   number: number;
-  /** Number of the first restore point in this contiguous log range. */
+  /** Number of the earliest restore point from which the log archive continues to this one without a gap. */
   first: number;
   /** Wall-clock time of restore point `first`. */
   sinceMs: number;
-  /** Minimum `highestEpoch` of a base backup. Backups below it may predate an accepted data loss. */
+  /**
+   * The archived log may be replayed only on top of a backup whose `highestEpoch` is at least this value. An
+   * earlier backup may predate a confirmed data loss.
+   */
   fromEpoch: number;
-  /** Timeline number, which changes after each accepted data loss. */
+  /**
+   * Number that changes whenever an administrator confirms a data loss. Restore points with different numbers
+   * belong to different histories of the cluster.
+   */
   branch: number;
-  /** Time of the cut on the controller's wall clock, in milliseconds since the Unix epoch. */
+  /**
+   * Time that the restore point represents, in milliseconds since the Unix epoch on the controller's clock.
+   */
   wallMs: number;
   /** The ring's data format version, which determines what the entries may contain. */
   dataFormat: number;
   /** Upper bound of all epochs allocated so far. */
   highestEpoch: number;
-  /** Positions of all partitions, indexed by partition. */
+  /** Log position of each partition at this restore point, indexed by partition. */
   partitions: ArchivedPosition[];
   /** Files written since the previous restore point. */
   files: ArchivedLogFile[];

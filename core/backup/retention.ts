@@ -14,8 +14,8 @@ import type { Manifest } from './manifest.js';
 import { parseRestorePointFileName } from './target-layout.js';
 
 /**
- * Retention counts. `daily: 7`, for example, retains the latest backup of each of the last seven days that
- * have a backup.
+ * How many backups to retain per kind of period. For example, `daily: 7` retains the latest backup of each of
+ * the last seven days that have a backup.
  */
 export interface RetentionCounts {
   /** Number of latest backups to retain, regardless of their age. */
@@ -56,7 +56,7 @@ export type RetentionCandidate = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' |
 
 /** A contiguous range of the log archive. */
 export interface LogRange {
-  /** Time of its latest restore point. */
+  /** Time of the latest restore point in the range, in milliseconds since the Unix epoch. */
   toMs: number;
   /** The backups from which the range can be replayed. */
   baseIds: ReadonlySet<string>;

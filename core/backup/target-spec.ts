@@ -6,7 +6,7 @@ export interface S3Location {
   prefix: string;
   /** Region, or '' to take it from the environment. */
   region: string;
-  /** URL of an S3-compatible server, or '' for AWS. */
+  /** URL of an S3-compatible server, or '' to use Amazon S3. */
   endpoint: string;
 }
 

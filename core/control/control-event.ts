@@ -1,6 +1,7 @@
 /**
  * Input events and output effects of the controller state machine. The controller process converts the
- * results of its I/O into events, and executes the effects. The simulator runs the same state machine.
+ * results of its I/O into events, and executes the effects. Simulation tests run the same state machine with
+ * simulated I/O.
  */
 import type { LogFields } from '../log-event.js';
 import type { ConsistentCutOutcome } from '../backup/consistent-cut-coordinator.js';

@@ -12,7 +12,7 @@ import { hasCurrentAddresses, workerAddresses } from './ring/membership.js';
 import type { RingUpdater } from './ring/ring-updater.js';
 import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
-/** Interval between complete reports of a worker, in heartbeats. */
+/** Interval at which a worker is asked to report all its replicas, as a number of heartbeat intervals. */
 const completeReportHeartbeats = 60;
 
 export class WorkerRequests {

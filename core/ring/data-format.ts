@@ -24,7 +24,7 @@ export function minReleaseForFormat(format: number): string {
 }
 
 /**
- * Adds a format above the latest one. For tests of upgrades only.
+ * Registers an additional data format above the latest one. It exists only for tests of upgrades.
  *
  * @returns A function that removes the format again.
  */

@@ -12,7 +12,10 @@ import { isRuleEnabled } from '../safety-rules.js';
 export const epochsPerSecond = 16;
 /** The wall-clock time that corresponds to epoch 0: 1 January 2026, UTC. */
 const clockStartMs = 1_767_225_600_000;
-/** The epoch wrap size: the step by which counting jumps when the clock is behind the epoch counter. */
+/**
+ * Step by which the epoch counter jumps ahead if the controller's clock is far behind it. Epochs then
+ * continue to follow the clock, offset by a multiple of this value.
+ */
 export const epochWrapSize = 2 ** 32;
 /**
  * Upper bound of epoch numbers. It keeps snapshot transfer IDs, which consist of an epoch and ten more bits,

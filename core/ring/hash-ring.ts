@@ -16,13 +16,15 @@ const pointsPerWorker = 64;
 const firstLength = 16;
 const lengthGrowth = 4;
 
-/** Provides each partition's preference order of workers. */
+/** A consistent hash ring, which gives each partition the order in which workers are preferred to host it. */
 export class HashRing {
   readonly #workerCount: number;
   /** Positions of the points in ascending order. `#workers` has the worker index of each point. */
   readonly #positions: Float64Array;
   readonly #workers: Uint32Array;
-  /** For each worker, the number of the last walk that visited it. */
+  /**
+   * For each worker, the number of the last `#walk` call that listed it. It prevents duplicates in a result.
+   */
   readonly #lastWalk: Uint32Array;
   #walks = 0;
 
@@ -87,7 +89,11 @@ export class WorkerPreference {
   #known: number[] = [];
   #requested = 0;
 
-  /** @param first - Returns the first `length` workers of the order, or all if there are fewer. */
+  /**
+   * Creates a preference order that is computed on demand.
+   *
+   * @param first - Returns the first `length` workers of the order, or all if there are fewer.
+   */
   constructor(first: (length: number) => number[]) {
     this.#first = first;
   }
@@ -111,7 +117,7 @@ function positionOf(id: WorkerId, point: number): number {
   return high / 2 ** 32 + (low >>> 11) / 2 ** 53;
 }
 
-/** Encodes text as UTF-16LE. Any injective encoding would do, and `core` has no `TextEncoder`. */
+/** Encodes text as UTF-16LE for hashing. `TextEncoder` is not available in `core`. */
 function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length * 2);
   for (let index = 0; index < text.length; index += 1) {

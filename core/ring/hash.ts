@@ -10,7 +10,7 @@ import { assert } from '../assert.js';
 /** Maximum number of partitions in a ring. */
 export const partitionCountMax = 65_536;
 
-/** A position on the ring, as two unsigned 32-bit halves. */
+/** A 64-bit hash, as two unsigned 32-bit halves. */
 export interface Hash64 {
   readonly high: number;
   readonly low: number;

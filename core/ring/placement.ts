@@ -47,7 +47,10 @@ export interface PlacementRequest {
 
 /** Maximum load of a worker, in tenths of the mean load. The result is rounded up. */
 const loadBoundTenths = 11;
-/** Raised replica bound, in tenths of the mean, used only if zone separation requires it. */
+/**
+ * Maximum load of a worker if keeping replicas in different zones requires more than `loadBoundTenths`, in
+ * tenths of the mean load.
+ */
 const zonesBoundTenths = 20;
 /**
  * Load below which a worker receives replicas from others, in tenths of the mean load. Smaller imbalances are
@@ -70,7 +73,10 @@ export function planPlacement(request: PlacementRequest): PartitionPlacement[] {
   return plan.withPrimaries();
 }
 
-/** Returns the maximum number of `total` replicas or primaries that one of `workers` workers may host. */
+/**
+ * Returns the maximum number of replicas (or primaries) per worker, when `total` of them are spread over
+ * `workers` workers.
+ */
 export function maxLoadPerWorker(total: number, workers: number): number {
   return Math.ceil((loadBoundTenths * total) / (10 * workers));
 }
@@ -153,8 +159,9 @@ class PlacementPlan {
   }
 
   /**
-   * Adjusts a partition's slots to `voterCount`. Surplus slots are removed in this order: vacant ones, those
-   * that share a zone, then the last.
+   * Returns a partition's replica slots (one entry per voter), padded with `noWorker` or shortened to
+   * `voterCount`. Surplus slots are removed in this order: vacant ones, those that share a zone, then the
+   * last.
    */
   #slotsFor(current: readonly number[], voterCount: number): number[] {
     const slots = [...current];
@@ -173,7 +180,10 @@ class PlacementPlan {
     return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? noWorker);
   }
 
-  /** Fills all vacant slots, starting with those that can be filled within the zone limit. */
+  /**
+   * Assigns a worker to every replica that has none. Replicas that can be placed within the limit of replicas
+   * per zone are placed first.
+   */
   fillSlots(): void {
     const assignment = this.#assignment;
     assignment.slots.forEach((slots, partition) => {

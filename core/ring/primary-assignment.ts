@@ -43,8 +43,8 @@ export class PrimaryAssignment {
   }
 
   /**
-   * Makes the voter with the fewest primaries the partition's primary, preferring voters that already have
-   * the data.
+   * Chooses the partition's primary: the voter that has the fewest primaries so far. Voters that already have
+   * the partition's data (`alreadyVoters`) are preferred.
    */
   choose(partition: number, alreadyVoters: readonly number[]): void {
     const voters = this.#votersOf(partition);

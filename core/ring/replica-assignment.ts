@@ -13,7 +13,10 @@
 import { assert } from '../assert.js';
 import type { WorkerPreference } from './hash-ring.js';
 
-/** Sentinel for "no worker": a vacant slot, or a move in which no worker leaves. */
+/**
+ * Worker index that means "no worker": for a replica that is not placed yet, or a move in which no worker
+ * leaves.
+ */
 export const noWorker = -1;
 
 export interface AssignmentLimits {
@@ -26,15 +29,19 @@ export interface AssignmentLimits {
 }
 
 /**
- * Which moves must respect the limit of replicas per zone when other replicas are displaced to make room for
- * one: all (`strict`), all but the first (`first-free`), or none (`free`).
+ * Specifies which moves must respect the limit of replicas per zone. It applies when placing one replica
+ * displaces others in a chain of moves.
+ *
+ * - `strict`: all moves.
+ * - `first-free`: all moves but the first.
+ * - `free`: no move.
  */
 type ZoneRule = 'strict' | 'first-free' | 'free';
 
 interface Search {
   /**
-   * For each worker, the worker that would pass a replica to it, or `notReached`. `partition` holds that
-   * replica's partition.
+   * Breadth-first search state, indexed by worker. `from` is the worker that would pass a replica to the
+   * indexed one, or `notReached`. `partition` is the partition of that replica.
    */
   readonly from: Int32Array;
   readonly partition: Int32Array;
@@ -43,14 +50,17 @@ interface Search {
 const notReached = -2;
 
 export class ReplicaAssignment {
-  /** The slots of each partition, each holding a worker or {@link noWorker}. */
+  /** The replica slots of each partition: one entry per replica, holding a worker or {@link noWorker}. */
   readonly slots: number[][];
   readonly #held: Set<number>[];
   readonly #zones: readonly number[];
   readonly #limits: AssignmentLimits;
   /** The hash ring's preference order of workers for each partition. */
   readonly #preference: readonly WorkerPreference[];
-  /** Flags workers from which a strict search found no capacity. Valid until a load decreases. */
+  /**
+   * For each worker, 1 if a `strict` search found no chain of moves from it to a worker with capacity. The
+   * result stays valid until a worker's load decreases.
+   */
   readonly #exhausted: Uint8Array;
   #changeCount = 0;
 
@@ -80,12 +90,15 @@ export class ReplicaAssignment {
     return this.#heldBy(worker).size;
   }
 
-  /** Returns the partitions of which the worker has a replica, in a deterministic order. */
+  /** Returns the partitions that have a replica on the worker, in a deterministic order. */
   held(worker: number): number[] {
     return [...this.#heldBy(worker)];
   }
 
-  /** Counts the partition's replicas in the worker's zone, excluding `leaving`. */
+  /**
+   * Counts the partition's replicas that are in the same zone as `worker`, except the one on worker
+   * `leaving`.
+   */
   inZoneOf(worker: number, partition: number, leaving: number): number {
     const zone = this.#zones[worker];
     let count = 0;
@@ -96,15 +109,18 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Returns whether the worker may host a replica of the partition once `leaving` has left, ignoring its
-   * load.
+   * Returns whether `worker` may take over the partition's replica from worker `leaving`. It must not have a
+   * replica already, and its zone must stay within the limit of replicas per zone. Its load is ignored.
    */
   mayHold(worker: number, partition: number, leaving: number): boolean {
     if (this.#slotsOf(partition).includes(worker)) return false;
     return this.inZoneOf(worker, partition, leaving) < this.#limits.replicasPerZone;
   }
 
-  /** Puts `to` into the slot of `from`. Pass {@link noWorker} as `from` to fill a vacant slot. */
+  /**
+   * Moves the partition's replica from worker `from` to worker `to`. If `from` is {@link noWorker}, a replica
+   * that had no worker is placed.
+   */
   replace(partition: number, from: number, to: number): void {
     const workers = this.#slotsOf(partition);
     const slot = workers.indexOf(from);
@@ -115,14 +131,17 @@ export class ReplicaAssignment {
     this.#changeCount += 1;
   }
 
-  /** Clears the cache of failed searches. Call it after loads have decreased. */
+  /**
+   * Clears the record of failed searches for a worker with capacity. Call it after a worker's load has
+   * decreased.
+   */
   forgetExhausted(): void {
     this.#exhausted.fill(0);
   }
 
   /**
-   * Moves the replica of `leaving` to a worker with capacity, within the zone limit. Returns false if there
-   * is none.
+   * Moves the partition's replica from worker `leaving` to a worker that has capacity, within the limit of
+   * replicas per zone. Returns false if there is no such worker.
    */
   placeDirectly(partition: number, leaving: number): boolean {
     const direct = this.#findWorker(partition, leaving);
@@ -131,7 +150,7 @@ export class ReplicaAssignment {
     return true;
   }
 
-  /** Like {@link placeDirectly}, but may free up capacity with a chain of moves. */
+  /** Like {@link placeDirectly}, but may make room on a full worker by moving other replicas. */
   placeStrictly(partition: number, leaving: number): boolean {
     if (this.placeDirectly(partition, leaving)) return true;
     return this.#placeByChain(partition, leaving, 'strict');
@@ -208,7 +227,10 @@ export class ReplicaAssignment {
     return false;
   }
 
-  /** Visits the workers to which `worker` could pass a replica, and returns the first one with capacity. */
+  /**
+   * Performs one step of the search for a chain of moves. Enqueues the workers that could take over a replica
+   * from `worker`, and returns the first one that has capacity.
+   */
   #spread(
     worker: number,
     leaving: number,
@@ -237,8 +259,8 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Returns whether the chain already moves this partition. Two such moves would be checked independently,
-   * and together could violate the zone limit.
+   * Returns whether the chain of moves that leads to `worker` already moves a replica of this partition. Two
+   * such moves would be checked independently, and together could exceed the limit of replicas per zone.
    */
   #isOnPath(worker: number, partition: number, search: Search): boolean {
     let at = worker;
@@ -249,7 +271,10 @@ export class ReplicaAssignment {
     return false;
   }
 
-  /** Applies the chain starting from its end, so that no worker ever exceeds its limit. */
+  /**
+   * Performs the chain of moves that a search has found. It starts with the last move, so that no worker ever
+   * exceeds its load limit.
+   */
   #applyChain(end: number, leaving: number, search: Search): void {
     let to = end;
     for (;;) {

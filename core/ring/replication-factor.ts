@@ -14,7 +14,7 @@ export interface ReplicationFactorInput {
   chosen: number | null;
   /** Number of workers that are not being removed. */
   workers: number;
-  /** The ring's current replication factor, or 0 if there is no ring. */
+  /** The replication factor in the current ring configuration, or 0 if the cluster has none yet. */
   before: number;
 }
 

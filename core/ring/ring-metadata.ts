@@ -15,12 +15,16 @@ export interface KnownLocalStore {
 
 export interface RingMetadata {
   /**
-   * The cluster incarnation. It changes when the ring is created or recovered, or moves to a new deployment.
+   * ID of the cluster incarnation. It changes when the ring configuration is created or recovered, or is
+   * moved to a new deployment.
    */
   life: string;
-  /** Replicas synced at or below this epoch are from an earlier cluster. 0 if the ring was recovered. */
+  /**
+   * Threshold for detecting leftover disks: a replica that last synced at or below this epoch belongs to an
+   * earlier cluster. It is 0 (no threshold) if the ring configuration was recovered from the workers.
+   */
   epochsAbove: number;
-  /** IDs of the deployments in which this ring has been stored, ending with the current one. */
+  /** IDs of the deployments (installations) in which this cluster has run, ending with the current one. */
   homes: string[];
   stores: KnownLocalStore[];
   /**
@@ -31,9 +35,9 @@ export interface RingMetadata {
 
 export interface ConfirmedDataLoss {
   partition: number;
-  /** The token that confirmed the loss. */
+  /** The confirmation token with which an administrator accepted the data loss. */
   code: string;
-  /** Upper bound of the epochs in which any replica was synced before the loss. */
+  /** Upper bound of the epochs in which any replica of the partition was synced before the data loss. */
   epoch: number;
 }
 

@@ -27,13 +27,13 @@ export interface BackupSnapshot {
   recoveryWindow: { fromMs: number; toMs: number } | null;
 }
 
-/** The cluster-wide part of a snapshot. */
+/** The part of a status snapshot that describes the cluster as a whole. */
 export interface ClusterSummary {
   condition: ClusterHealth;
   clusterId: string;
   /** The controller that produced the snapshot. */
   controller: string;
-  /** For `standby`, the active operator, or '' if it is unknown. */
+  /** Name of the active operator if `condition` is `standby`, or '' if it is unknown. */
   active: string;
   ringVersion: number;
   epochCounter: number;
@@ -83,7 +83,7 @@ export interface WorkerSnapshot {
   behind: number;
   lagEntries: number;
   diskFull: boolean;
-  /** Size of the worker's files and free space on its disk, in bytes, or null if unknown. */
+  /** Size of the worker's data files (`used`) and free space on its disk, in bytes. Null if unknown. */
   disk: { used: number; free: number } | null;
   /** Recent rate of acknowledged writes, or null if unknown. */
   writesPerSecond: number | null;
@@ -136,7 +136,7 @@ export interface OperationSnapshot {
 
 /** Write statistics for one time slot, across all workers. */
 export interface LatencySlot {
-  /** The slot number: wall clock time divided by the slot length. */
+  /** Index of the time slot: the wall-clock time divided by `LatencySnapshot.slotMs`, rounded down. */
   slot: number;
   writes: number;
   failed: number;
@@ -150,7 +150,7 @@ export interface LatencySlot {
 
 export interface LatencySnapshot {
   slotMs: number;
-  /** Number of slots that are retained. */
+  /** Number of time slots (intervals of `slotMs` milliseconds) that the latency history retains. */
   slotsMax: number;
   /** In ascending order. Slots without writes may be omitted. */
   slots: LatencySlot[];

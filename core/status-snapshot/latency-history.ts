@@ -20,7 +20,7 @@ export const bucketCount = 74;
 
 /** The counts of one worker for one time slot. */
 export interface LatencySlotCounts {
-  /** The slot number: wall clock time divided by `slotMs`. */
+  /** Index of the time slot: the wall-clock time divided by `slotMs`, rounded down. */
   slot: number;
   /** Number of requests of any kind that failed with a 5xx status, such as no quorum or unknown outcome. */
   failed: number;
@@ -58,7 +58,7 @@ export class LatencyHistory {
     this.failures[row] = (this.failures[row] ?? 0) + 1;
   }
 
-  /** Returns the counts of the retained slots from number `since` onward, in order. */
+  /** Returns the latency counts of the retained time slots whose index is at least `since`, oldest first. */
   from(since: number, wallMs: number): LatencySlotCounts[] {
     const newest = timeSlotAt(wallMs);
     const slots: LatencySlotCounts[] = [];

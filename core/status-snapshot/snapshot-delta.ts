@@ -20,7 +20,9 @@ export interface SnapshotDelta {
   works?: OperationSnapshot[];
   /** The new partition count, and the changed partitions by number. */
   partitions?: { count: number; changed: Record<string, string> };
-  /** The first retained slot, and the slots that changed. */
+  /**
+   * Changes to the latency history: the index of the oldest time slot to retain, and the changed time slots.
+   */
   latency?: { slotMs: number; slotsMax: number; first: number; changed: LatencySlot[] };
   /** The ID of the first retained event, and the new events. */
   events?: { first: number; added: EventSnapshot[] };

@@ -36,8 +36,8 @@ export interface FailoverState {
   isInBackoff(partition: number): boolean;
   excluded(partition: number): ReadonlySet<WorkerId>;
   /**
-   * Time that another controller is given to finish its reconfiguration before this controller intervenes, in
-   * milliseconds.
+   * Grace period in milliseconds for a reconfiguration that another controller has started. After it, this
+   * controller takes over the reconfiguration.
    */
   graceMs: number;
   /** The latest ring version that was sent to the workers. */

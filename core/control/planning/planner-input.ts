@@ -23,7 +23,7 @@ export interface PlannerInput {
   desired: readonly PartitionPlacement[] | null;
   /** Whether another controller changed the ring recently, in which case optional changes are deferred. */
   unsettled: boolean;
-  /** Whether a data loss has ever been confirmed in this cluster. */
+  /** Whether an administrator has ever confirmed a data loss in this cluster (see `unsafe-recovery.ts`). */
   hasLoss: boolean;
   /** Returns how many primary handovers or voter replacements of the partition have failed in a row. */
   moveFailures(partition: number): number;

@@ -62,7 +62,10 @@ export class Planner {
     view.workers.prune((id) => record.members[id] !== undefined);
   }
 
-  /** Starts the changes that move the placement towards the desired one. Failovers were started earlier. */
+  /**
+   * Starts the non-urgent work of a planning pass, after its failovers: storage cleanup, and the learner
+   * changes, handovers and voter replacements that lead to the desired placement.
+   */
   private improve(view: PlannerInput, record: RingRecord, now: number): void {
     const { edits, requests, retries, reconfigurations } = this.components;
     this.improvedAt = now;

@@ -39,7 +39,10 @@ export interface LostPartition {
   isEmpty: boolean;
 }
 
-/** A detected data loss that an administrator must confirm before the affected partitions can serve again. */
+/**
+ * A data loss that the controller has detected. The affected partitions stay unavailable until an
+ * administrator confirms the loss.
+ */
 export interface UnconfirmedDataLoss {
   /**
    * Token that the administrator must supply to confirm the data loss. It changes whenever the affected
@@ -262,7 +265,9 @@ export function applyConfirmedDataLoss(
   return { ...record, partitions: next };
 }
 
-/** Returns whether `code` is the token that confirms the given data loss. */
+/**
+ * Returns whether `code`, as supplied by an administrator, is the confirmation token of the given data loss.
+ */
 export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): boolean {
   return code === loss.code || !isRuleEnabled('data-loss-needs-token');
 }

@@ -48,7 +48,7 @@ export class ActiveReconfigurations {
     for (const batch of this.batches) batch.abandon(reason, now);
   }
 
-  /** Removes finished batches, and returns whether there were any. */
+  /** Removes the reconfiguration batches that have finished, and returns whether there were any. */
   sweep(): boolean {
     const open = this.batches.filter((batch) => !batch.finished);
     const swept = open.length < this.batches.length;

@@ -26,7 +26,10 @@ export interface PartitionReconfiguration {
   /** The configuration being replaced, as of the ring version that allocated the epoch. */
   base: PartitionRecord;
   responses: Map<WorkerId, FenceResponse>;
-  /** Workers that have responded to the fence, even if their response omitted this partition. */
+  /**
+   * Workers that have responded to the fence request (the request to promise the new epoch), even if their
+   * response omitted this partition.
+   */
   responded: Set<WorkerId>;
   quorumAt: number | null;
   chosen: FenceResponse | null;

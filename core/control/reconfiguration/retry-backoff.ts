@@ -32,7 +32,10 @@ export class RetryBackoff {
   private readonly backoffs = { failover: new Map<number, Backoff>(), move: new Map<number, Backoff>() };
   private readonly excludedLeaders = new Map<number, ReadonlySet<WorkerId>>();
   private readonly ownAttempts = new Map<number, number>();
-  /** The last epoch allocated before this controller started, or null until the ring has been read. */
+  /**
+   * The last epoch that earlier controllers allocated, or null until this controller has read the ring
+   * configuration.
+   */
   private inherited: number | null = null;
   /** Partitions that the previous controller left in the middle of a reconfiguration. */
   private readonly inheritedOpen = new Set<number>();

@@ -89,8 +89,10 @@ export class EpochClock {
   }
 
   /**
-   * Returns whether the rate limit allows allocating an epoch now. The limit is stricter for planned changes
-   * (handovers and voter replacements) than for failovers.
+   * Returns whether the rate limit allows allocating an epoch now.
+   *
+   * @param counter - The ring configuration's epoch counter.
+   * @param isPlanned - True for a handover or voter replacement, which has a stricter limit than a failover.
    */
   canAllocate(counter: number, isPlanned: boolean): boolean {
     const { epoch, now } = this.ensureStarted(counter);
@@ -109,9 +111,9 @@ export class EpochClock {
   }
 
   /**
-   * Returns whether this controller skipped `epoch` when it advanced the epoch counter to the clock value. If
-   * a worker has promised such an epoch, it came from a newer ring configuration, so the persisted one is
-   * outdated.
+   * Returns whether this controller skipped `epoch` when it advanced the epoch counter to the clock value. A
+   * worker can have promised such an epoch only under a newer ring configuration, which proves that the
+   * persisted one is outdated.
    */
   isSkipped(epoch: number): boolean {
     return this.start !== null && epoch > this.start.from && epoch <= this.start.epoch;

@@ -1,7 +1,9 @@
 /**
- * Decides when the ring may enable a data format that the previous release cannot read, which makes a rollback
- * impossible. After an upgrade the format stays unchanged for `rollbackWindowMs`, and is then raised once every
- * worker is up. A new cluster starts with the latest format.
+ * Decides when the cluster switches to a new data format. The previous release cannot read that format, so
+ * the switch makes a rollback impossible.
+ *
+ * After an upgrade the format stays unchanged for `rollbackWindowMs`, and is then raised once every worker is
+ * up. A new cluster starts with the latest format.
  */
 import { hasCapability } from '../../protocol/model/boot-id.js';
 import { latestFormat, oldestFormat } from '../../ring/data-format.js';

@@ -53,7 +53,10 @@ export interface RingRecoveryResponse extends ReplicaIdentity {
 
 export interface RingRecoveryInput {
   holders: readonly RingRecoveryResponse[];
-  /** IDs of the workers that should exist, according to the StatefulSet or the local configuration. */
+  /**
+   * IDs of the workers that should be in the cluster, according to the StatefulSet or the local
+   * configuration.
+   */
   expected: readonly WorkerId[];
   home: string;
   /**
@@ -68,10 +71,14 @@ export interface RingRecoveryPlan {
   ring: RingRecord | null;
   /** Workers that must still respond before the ring can be adopted. Empty if it can be adopted now. */
   missing: WorkerId[];
-  /** Previous deployment IDs of the stores, if the cluster was moved. */
+  /**
+   * If the cluster was moved to another deployment, the IDs of the deployments in which the workers' local
+   * stores were last used. Otherwise empty.
+   */
   homes: string[];
   /**
-   * Responses of the workers whose local stores belong to the selected ring configuration, or that have none.
+   * Responses of the workers whose local stores belong to the selected ring configuration, and of those that
+   * have stored no ring configuration.
    */
   holders: readonly RingRecoveryResponse[];
   /**

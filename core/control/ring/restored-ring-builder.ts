@@ -40,7 +40,7 @@ interface Plan {
   /** The planned ring. It lists the workers, but not yet their new stores. */
   ring: RingRecord;
   commands: ReadonlyMap<WorkerId, RestoreCommand>;
-  /** Comma-separated IDs of the workers that the plan was computed for. */
+  /** Comma-separated IDs of the workers that the restore was planned for. It is replanned if they change. */
   workers: string;
 }
 

@@ -26,7 +26,10 @@ export interface HighestReportedCounters {
 
 export type BootstrapStep =
   | { type: 'wait'; waitingFor: string }
-  /** Create this ring. Its version and epoch counter are the highest seen anywhere. */
+  /**
+   * Create this initial ring configuration. Its version and epoch counter are the highest that any worker has
+   * reported.
+   */
   | { type: 'create'; record: RingRecord }
   /** Workers have data, so the ring was lost and must be recovered. */
   | { type: 'recover' };

@@ -21,8 +21,9 @@ import { planRingRecovery, type RingRecoveryPlan, type RingRecoveryResponse } fr
 export type RecoveryStep =
   | { type: 'wait'; waitingFor: string }
   /**
-   * Adopt this ring. Its version and epoch counter are the highest seen anywhere. `homes` lists the previous
-   * deployment IDs of its stores, and `accepted` is the confirmed data loss, if any.
+   * Persist `record` as the recovered ring configuration. Its version and epoch counter are the highest that
+   * were found. `homes` lists the IDs of the deployments from which the cluster was moved. `accepted` is the
+   * data loss that an administrator has confirmed, if any.
    */
   | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: UnconfirmedDataLoss | null };
 

@@ -43,9 +43,9 @@ interface Swap {
 
 const loadRetryMs = 250;
 /**
- * Upper limit of the multiplier for ring store timeouts. Each timeout doubles the multiplier and each timely
- * update reduces it slightly, so that the controller adapts to a slow ring store instead of repeating updates
- * that did succeed.
+ * Upper limit of the factor by which the timeouts for reading and writing the persisted ring are multiplied.
+ * Each timeout doubles the factor, and each timely update reduces it slightly. The controller thus adapts to
+ * slow storage instead of repeating updates that did succeed.
  */
 const timeoutFactorMax = 4;
 const timeoutFactorKept = 0.8;
@@ -85,8 +85,8 @@ export class RingUpdater {
   /** The highest ring version and promised epoch that any worker has reported. */
   readonly seen = { version: 0, epoch: 0 };
   /**
-   * The highest ring version and promised epoch reported by trusted workers, used to detect that the
-   * persisted ring is outdated. `where` is the ID of the reporting worker.
+   * The highest ring version and promised epoch that trusted workers have reported, and the worker that last
+   * raised them. Values above those of the persisted ring show that it is outdated.
    */
   private evidence = { version: 0, epoch: 0, where: '' };
   /**
@@ -100,7 +100,7 @@ export class RingUpdater {
    */
   private hasEvidence = false;
   private staleReads = 0;
-  /** The last worker that reported an out-of-range epoch. */
+  /** ID of the last worker that reported an out-of-range epoch. Its further reports are not logged. */
   private outOfRangeReporter = '';
   private creating: ((outcome: RingChangeOutcome) => void) | null = null;
   private timeoutFactor = 1;
@@ -436,11 +436,13 @@ interface RingMetadataProvider {
   inherit(metadata: RingMetadata | null): void;
   buildMetadata(record: RingRecord): RingMetadata;
   /**
-   * Starts a new cluster incarnation, when the ring is created or recovered. `homes` lists the other
-   * deployment IDs that its local stores come from.
+   * Starts a new cluster incarnation. Call it when the ring configuration is created or recovered.
+   *
+   * @param homes - IDs of other deployments in which the workers' local stores were last used.
+   * @param epochsAbove - See {@link RingMetadata.epochsAbove}.
    */
   startIncarnation(homes: readonly string[], epochsAbove: number): void;
   saved(now: number): void;
-  /** Returns whether this worker's state can be trusted as evidence that the ring is outdated. */
+  /** Returns whether the worker's reports may be used to decide that the persisted ring is outdated. */
   isEvidence(worker: WorkerRecord, record: RingRecord): boolean;
 }

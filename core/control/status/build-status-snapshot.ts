@@ -101,7 +101,8 @@ function overrideMessage(
 }
 
 /**
- * Status text for a controller that has read the ring configuration but has not received any heartbeats yet.
+ * Status text for a controller that has read the ring configuration, but is still waiting for the workers'
+ * first heartbeats.
  */
 const awaitingHeartbeats = { message: 'initializing', waitingFor: 'the first heartbeats of the workers' };
 

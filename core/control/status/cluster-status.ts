@@ -60,7 +60,7 @@ export interface PartitionCounts {
 
 /** Data loss that no remaining disk can repair, and that an administrator must decide on. */
 export interface DataLossStatus {
-  /** Token that an administrator must supply to confirm this data loss. */
+  /** Confirmation token, which an administrator must supply to accept this data loss. */
   token: string;
   partitions: number[];
   /** Partitions of which no data remains. */

@@ -21,7 +21,10 @@ export interface ControllerView {
    * if none is recorded. See `core/ring/ring-metadata.ts`.
    */
   life: string;
-  /** Timeline number. It increases with each confirmed data loss, and is 0 if there was none. */
+  /**
+   * Number that increases whenever an administrator confirms a data loss, or 0 if that has never happened.
+   * The log archive uses it to keep the histories before and after a loss apart.
+   */
   branch: number;
   /** The planner input, or null if there is no usable ring. */
   view: PlannerInput | null;

@@ -34,11 +34,14 @@ const saveEveryMs = 60_000;
 export class LocalStoreRegistry {
   private stores: KnownLocalStore[] = [];
   private homes: string[] = [];
-  /** Whether `homes` is known to be complete, because ring metadata has been read or written. */
+  /**
+   * Whether the list of the cluster's deployment IDs is known to be complete. That is the case once the ring
+   * metadata has been read or written.
+   */
   private knowsHomes = false;
   /**
-   * The cluster incarnation. It changes when the ring is created or recovered, or moves to a new deployment,
-   * and is '' until the metadata is first read or written.
+   * ID of the cluster incarnation. It changes when the ring configuration is created or recovered, or is
+   * moved to a new deployment. It is '' until the ring metadata is first read or written.
    */
   life = '';
   /** Confirmed data losses, by partition. */
@@ -54,7 +57,10 @@ export class LocalStoreRegistry {
     private readonly emit: EffectEmitter,
   ) {}
 
-  /** Merges persisted ring metadata, which is treated as if the workers had reported it. */
+  /**
+   * Merges the metadata that was persisted with the ring configuration into this registry, as if the workers
+   * had reported it.
+   */
   inherit(metadata: RingMetadata | null): void {
     this.life = metadata?.life ?? this.life;
     this.epochsAbove = metadata?.epochsAbove ?? this.epochsAbove;
@@ -68,7 +74,10 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Starts a new incarnation for a ring that is created or recovered from stores of the deployments `homes`.
+   * Starts a new cluster incarnation, because the ring configuration is being created or recovered.
+   *
+   * @param homes - IDs of other deployments in which the workers' local stores were last used.
+   * @param epochsAbove - See {@link RingMetadata.epochsAbove}.
    */
   startIncarnation(homes: readonly string[], epochsAbove: number): void {
     this.life = '';
@@ -91,7 +100,8 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Records a loss in the same swap that confirms it, because the partition has higher attempts afterwards.
+   * Records a partition's data loss if an administrator has confirmed it. This must happen in the ring update
+   * that confirms the loss, because later updates raise the partition's `attempt` epoch.
    */
   private recordLoss(partition: number, record: PartitionRecord): void {
     const code = record.primary.storeId;
@@ -100,7 +110,8 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Timeline number. It increases with each loss, because earlier backups do not lead to the current state.
+   * Number that increases with each confirmed data loss. Backups taken under a lower number cannot be rolled
+   * forward to the cluster's current state.
    */
   get branch(): number {
     return [...this.losses.values()].reduce((sum, { epoch }) => sum + epoch + 1, 0);
@@ -144,9 +155,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Checks the stores that have no vote yet, and notifies each of the result.
+   * Verifies the local stores that may not vote yet, and sends each worker the result for its store.
    *
-   * @param readAt - Start time of the read or swap that confirmed `record`.
+   * @param readAt - Start time of the last read or update that showed `record` to be the persisted ring.
    */
   compare(record: RingRecord, readAt: number): void {
     this.trustSurvivors(record);
@@ -212,7 +223,7 @@ export class LocalStoreRegistry {
     }
   }
 
-  /** Returns why the store cannot be trusted, or '' if it passes all checks. */
+  /** Returns why a worker's local store cannot be trusted to vote, or '' if it passes all checks. */
   private findDistrustReason(worker: WorkerRecord, report: StoreReport, record: RingRecord): string {
     const { id } = worker;
     const { storeId, home, runs } = report;
@@ -249,15 +260,19 @@ export class LocalStoreRegistry {
     return distrustReason !== '' && (!this.isOurs(home) || this.isUnknownStore(id, storeId, record));
   }
 
-  /** Returns whether a deployment ID belongs to this cluster. Accepts any if the ring metadata was lost. */
+  /**
+   * Returns whether this cluster runs or has run in the deployment with this ID. Returns true for every ID if
+   * the ring metadata, which lists those deployments, was lost.
+   */
   private isOurs(home: string): boolean {
     if (!this.knowsHomes || !isRuleEnabled('vote-needs-known-deployment')) return true;
     return home === '' || home === this.home || this.homes.includes(home);
   }
 
   /**
-   * Returns whether the worker's state can serve as evidence that the ring is outdated: its store is listed
-   * in the ring, and has not been used in a clone of the cluster.
+   * Returns whether a worker's reports may be used to decide that the persisted ring is outdated. That
+   * requires that the ring lists the worker's local store, and that no clone of the cluster has used that
+   * store.
    */
   isEvidence({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
@@ -283,8 +298,9 @@ export class LocalStoreRegistry {
 }
 
 /**
- * Returns whether, in every partition, a quorum of voters has reported promised epochs that were checked
- * against the ring configuration. If a newer configuration existed, one of them would have revealed it.
+ * Returns whether the voters have confirmed that the ring configuration is the latest. For every partition, a
+ * quorum of voters must have had their promised epochs checked against it. If a newer configuration existed,
+ * one of these voters would have revealed it.
  */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {

@@ -46,7 +46,7 @@ export interface WorkerRecord {
   reportRequestedAt: number;
   replicas: Map<number, ReplicaReport>;
   peers: Map<WorkerId, PeerConnectivity>;
-  /** Time at which the worker last reported its peer connections. */
+  /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
   peersAt: number;
   /**
    * The worker's latest report about its local store, and the time of the first such report since it started.
@@ -69,11 +69,17 @@ export interface WorkerRecord {
   liveness: Liveness;
   /** Time at which the worker was declared dead, or null if it is not dead. */
   deadAt: number | null;
-  /** Whether the worker had reported before it was declared dead. */
+  /**
+   * Whether the worker had reported to this controller before it was declared dead. If not, it may simply not
+   * have started yet.
+   */
   missed: boolean;
   /** Evidence on which the worker was declared dead: a refused connection, or probe timeouts. */
   lostBy: 'refusal' | 'silence' | null;
-  /** End of the grace period for a worker that became unresponsive together with all others. */
+  /**
+   * End of the grace period during which the failover of this worker's partitions may be delayed. It applies
+   * if the controller lost contact with all workers at once, which suggests a fault on the controller's side.
+   */
   graceUntil: number;
 }
 
@@ -148,7 +154,10 @@ export class WorkerDirectory {
     }
   }
 
-  /** Removes the workers that are neither expected, connected nor members of the ring. */
+  /**
+   * Removes the workers that are not expected in the cluster, not connected, and not members of the ring
+   * configuration.
+   */
   prune(isNamed: (id: WorkerId) => boolean): void {
     for (const worker of this.workers.values()) {
       if (worker.expected === null && !worker.connected && !isNamed(worker.id))
