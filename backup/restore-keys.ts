@@ -3,7 +3,11 @@
  * through its service layer. Workers import this module, so it must not load the code that reads backups.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { maxSampleKeys } from '../core/backup/key-restore-message.js';
+import {
+  addKeyRestoreCounts,
+  emptyKeyRestoreCounts,
+  maxSampleKeys,
+} from '../core/backup/key-restore-message.js';
 import type { RestoredKeyCounts } from '../platform/restore-summary.js';
 
 /** A restored row, in the format that `/v1/import` accepts. */
@@ -74,10 +78,8 @@ export interface KeySink {
  * took, which leaves half of the time to other clients. Errors of the source and the sink are passed on.
  */
 export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink): Promise<KeyRestoreTotals> {
-  let totals: KeyRestoreTotals = {
-    counts: { created: 0, replaced: 0, equal: 0, kept: 0, ownerless: 0, ended: 0 },
-    samples: { created: [], replaced: [], kept: [] },
-  };
+  const samples = { created: [], replaced: [], kept: [] };
+  let totals: KeyRestoreTotals = { counts: emptyKeyRestoreCounts, samples };
   for await (const { rows, completedPartitions, expired } of source) {
     const startedAtMs = performance.now();
     totals = { ...totals, counts: { ...totals.counts, ended: totals.counts.ended + expired } };
@@ -89,9 +91,7 @@ export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink
 }
 
 function addBatch(totals: KeyRestoreTotals, batch: BatchResult): KeyRestoreTotals {
-  const counts = { ...totals.counts };
-  for (const outcome of ['created', 'replaced', 'equal', 'kept', 'ownerless'] as const)
-    counts[outcome] += batch.counts[outcome];
+  const counts = addKeyRestoreCounts(totals.counts, { ...batch.counts, ended: 0 });
   const samples = { ...totals.samples };
   for (const outcome of ['created', 'replaced', 'kept'] as const)
     samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, maxSampleKeys);

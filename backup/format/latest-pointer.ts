@@ -7,7 +7,7 @@
  */
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
 import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/target-layout.js';
-import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFile, readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 export type LatestPointerKind = keyof typeof pointerFileNames;
 
@@ -31,11 +31,9 @@ export async function writeLatestPointer(
   kind: LatestPointerKind,
   name: string,
 ): Promise<void> {
+  const content = encodeMetadata({ format: schema.format, name });
   try {
-    await target.put(
-      joinTargetPath(timeline, pointerFileNames[kind]),
-      encodeMetadata({ format: schema.format, name }),
-    );
+    await target.put(joinTargetPath(timeline, pointerFileNames[kind]), content);
   } catch (error) {
     if (!(error instanceof TargetError)) throw error;
   }
@@ -50,8 +48,7 @@ export async function readLatestPointer(target: BackupTarget, file: string): Pro
   try {
     return (parseMetadata((await readEntireFile(target, file)).toString(), schema) as { name: string }).name;
   } catch (error) {
-    if (error instanceof InvalidMetadataError || (error instanceof TargetError && error.kind === 'missing'))
-      return null;
+    if (error instanceof InvalidMetadataError || isMissingFile(error)) return null;
     throw error;
   }
 }

@@ -59,6 +59,9 @@ export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'restorePoint'>;
 /** Describes one data file of a backup or log archive. Its `name` is a path relative to the backup target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
 
+/** A recovery point whose files have passed their checks, and a request that selects it. */
+type IntactPoint = [request: RecoveryTarget, point: RecoveryPointRef];
+
 const hashConcurrency = 4;
 
 export function formatTimestamp(wallMs: number): string {
@@ -105,9 +108,8 @@ export class BackupCatalog {
   private async select(requested: RecoveryTarget): Promise<RecoveryPointRef> {
     const scope = this.scope(requested);
     const logRanges = choose.needsLogArchive(requested) ? await this.listLogRanges(scope.timelines) : [];
-    const point = this.unwrapSelection(
-      choose.selectRecoveryPoint(scope, logRanges, requested, formatTimestamp),
-    );
+    const selection = choose.selectRecoveryPoint(scope, logRanges, requested, formatTimestamp);
+    const point = this.unwrapSelection(selection);
     await this.loadRestorePoints(point);
     return point;
   }
@@ -151,21 +153,17 @@ export class BackupCatalog {
   private unwrapSelection<T extends object>(outcome: T | SelectionError): T {
     if (!('refused' in outcome)) return outcome;
     if (outcome.kind === 'damage') throw new CorruptBackupError(outcome.refused);
-    throw new BackupSelectionError(
-      `${this.target.description}: ${outcome.refused}`,
-      outcome.kind === 'empty',
-    );
+    const message = `${this.target.description}: ${outcome.refused}`;
+    throw new BackupSelectionError(message, outcome.kind === 'empty');
   }
 
   /** Returns the gap-free ranges of archived log in the given timelines. */
   async listLogRanges(timelines: readonly Timeline[]): Promise<ContiguousLogRange[]> {
     const all: ContiguousLogRange[] = [];
-    for (const { directory, restorePoints } of timelines)
-      all.push(
-        ...(await cached(this.logRangeCache, directory, () =>
-          readLogRanges(this.target, directory, restorePoints),
-        )),
-      );
+    for (const { directory, restorePoints } of timelines) {
+      const read = () => readLogRanges(this.target, directory, restorePoints);
+      all.push(...(await cached(this.logRangeCache, directory, read)));
+    }
     return all;
   }
 
@@ -181,20 +179,14 @@ export class BackupCatalog {
    */
   async loadRestorePoints({ backup, restorePoint }: RecoveryPoint): Promise<LoadedRestorePoint[]> {
     if (restorePoint === null) return [];
-    return restorePointsAfterBackup(
-      backup.manifest,
-      restorePoint,
-      this.listTimelineRestorePoints(backup),
-      this.readRestorePoint,
-    );
+    const timelinePoints = this.listTimelineRestorePoints(backup);
+    return restorePointsAfterBackup(backup.manifest, restorePoint, timelinePoints, this.readRestorePoint);
   }
 
   /** Returns the restore points of the backup's timeline, oldest first. */
   listTimelineRestorePoints(backup: StoredBackup): readonly RestorePointFile[] {
-    return (
-      this.timelines.find(({ directory }) => directory === parentTimelineDirectory(backup.directory))
-        ?.restorePoints ?? []
-    );
+    const timeline = parentTimelineDirectory(backup.directory);
+    return this.timelines.find(({ directory }) => directory === timeline)?.restorePoints ?? [];
   }
 
   /**
@@ -205,12 +197,10 @@ export class BackupCatalog {
   async listDataFiles(point: RecoveryPoint): Promise<DataFile[]> {
     const { directory, manifest } = point.backup;
     const logFiles = (await this.loadRestorePoints(point)).flatMap(({ content }) => content.files);
+    const logDirectory = logArchiveDirectory(parentTimelineDirectory(directory));
     return [
       ...manifest.files.map((file) => ({ ...file, name: joinTargetPath(directory, file.name) })),
-      ...logFiles.map((file) => ({
-        ...file,
-        name: `${logArchiveDirectory(parentTimelineDirectory(directory))}/${file.name}`,
-      })),
+      ...logFiles.map((file) => ({ ...file, name: `${logDirectory}/${file.name}` })),
     ];
   }
 
@@ -255,9 +245,7 @@ export class BackupCatalog {
    * Finds the latest intact recovery point at or before the requested one. Returns it together with a request
    * that selects it, or null if there is none.
    */
-  private async findLatestIntact(
-    requested: RecoveryTarget,
-  ): Promise<{ request: RecoveryTarget; point: RecoveryPointRef } | null> {
+  private async findLatestIntact(requested: RecoveryTarget): Promise<IntactPoint | null> {
     const { timelines, named } = this.scope(requested);
     const namedMs = named === undefined ? Infinity : choose.backupRecoveryPoint(named).wallMs;
     const limitMs = requested.at ?? namedMs;
@@ -276,10 +264,7 @@ export class BackupCatalog {
       // Each restore point depends on the earlier ones, so the intact ones form a prefix of the list.
       for (let [low, high] = [0, restorePoints.length - 1]; low <= high;) {
         const middle = Math.ceil((low + high) / 2);
-        const found = await this.selectIfIntact({
-          ...request,
-          at: restorePoints[middle]?.wallMs ?? baseMs,
-        });
+        const found = await this.selectIfIntact({ ...request, at: restorePoints[middle]?.wallMs ?? baseMs });
         if (found === null) high = middle - 1;
         else [best, low] = [found, middle + 1];
       }
@@ -288,13 +273,11 @@ export class BackupCatalog {
     return null;
   }
 
-  private async selectIfIntact(
-    request: RecoveryTarget,
-  ): Promise<{ request: RecoveryTarget; point: RecoveryPointRef } | null> {
+  private async selectIfIntact(request: RecoveryTarget): Promise<IntactPoint | null> {
     try {
       const point = await this.select(request);
       await this.checkFiles(point);
-      return { request, point };
+      return [request, point];
     } catch (error) {
       if (error instanceof CorruptBackupError || error instanceof BackupSelectionError) return null;
       throw error;
@@ -303,10 +286,8 @@ export class BackupCatalog {
 
   /** Returns the value of `--backup` that selects exactly this backup. */
   private backupSelector({ directory, manifest: { id } }: StoredBackup): string {
-    const isUnique = !(
-      'refused' in choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp)
-    );
-    return isUnique ? id : directory;
+    const scope = choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp);
+    return 'refused' in scope ? directory : id;
   }
 
   /**
@@ -320,10 +301,10 @@ export class BackupCatalog {
     const advice = await this.findLatestIntact(requested).then(
       (intact) => {
         if (intact === null) return 'No intact recovery point was found.';
-        if (formatRecoveryPoint(intact.point) === failed) return 'Select an earlier recovery point.';
-        const { backup, at } = intact.request;
+        const [{ backup, at }, point] = intact;
+        if (formatRecoveryPoint(point) === failed) return 'Select an earlier recovery point.';
         const options = `--backup ${backup}${at === undefined ? '' : ` --at ${formatTimestamp(at)}`}`;
-        return `The latest intact recovery point is ${formatTimestamp(intact.point.wallMs)}; select it with ${options}`;
+        return `The latest intact recovery point is ${formatTimestamp(point.wallMs)}; select it with ${options}`;
       },
       (failure: unknown) => `The search for an intact recovery point failed: ${(failure as Error).message}`,
     );

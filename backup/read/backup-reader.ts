@@ -5,12 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
-import {
-  InvalidMetadataError,
-  parseManifest,
-  type BackupFile,
-  type Manifest,
-} from '../../core/backup/manifest.js';
+import { parseManifest, type BackupFile, type Manifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError } from '../../core/backup/metadata.js';
 import type { CutPosition } from '../../core/backup/consistent-cut.js';
 import {
   expiredManifestFileName,
@@ -19,7 +15,7 @@ import {
 } from '../../core/backup/target-layout.js';
 import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
 import { RestoredPartition } from './restored-partition.js';
-import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
  * The archived log entries of a partition to apply on top of a backup (`tail`), and the log position that the
@@ -38,7 +34,7 @@ async function readManifestFile(target: BackupTarget, directory: string): Promis
   try {
     return await readEntireFile(target, joinTargetPath(directory, manifestFileName));
   } catch (error) {
-    if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
+    if (!isMissingFile(error)) throw error;
     return readEntireFile(target, joinTargetPath(directory, expiredManifestFileName));
   }
 }
@@ -62,11 +58,9 @@ export class BackupReader {
       const manifest = parseManifest((await readManifestFile(target, directory)).toString());
       return new BackupReader(manifest, new DownloadedFiles(target, directory, downloadDirectory));
     } catch (error) {
-      const isMissing = error instanceof TargetError && error.kind === 'missing';
-      if (!isMissing && !(error instanceof InvalidMetadataError)) throw error;
-      const reason = isMissing
-        ? 'Its manifest is missing, so it was never completed or has been deleted.'
-        : error.message;
+      if (!isMissingFile(error) && !(error instanceof InvalidMetadataError)) throw error;
+      const missing = 'Its manifest is missing, so it was never completed or has been deleted.';
+      const reason = error instanceof InvalidMetadataError ? error.message : missing;
       throw new CorruptBackupError(`${directory} is not a valid backup. ${reason}`, { cause: error });
     }
   }
@@ -80,7 +74,7 @@ export class BackupReader {
   async partition(partition: number, laterLog?: LogAfterBackup): Promise<RestoredPartition> {
     const position = this.manifest.partitions.find((found) => found.partition === partition);
     if (position === undefined) throw new CorruptBackupError(`Partition ${partition} is not in this backup.`);
-    const files = this.partitionFiles(partition);
+    const files = this.manifest.files.filter(({ partitions }) => partitions.includes(partition));
     const rowFiles = files.filter(({ kind }) => kind === 'partition');
     const tails = files.filter(({ kind }) => kind === 'tail');
     const onClose = () => rowFiles.forEach((file) => this.files.release(file));
@@ -93,10 +87,6 @@ export class BackupReader {
     const databases: Database.Database[] = [];
     for (const file of files) databases.push(await this.files.database(file));
     return databases;
-  }
-
-  private partitionFiles(partition: number): BackupFile[] {
-    return this.manifest.files.filter(({ partitions }) => partitions.includes(partition));
   }
 
   async close(): Promise<void> {

@@ -80,7 +80,11 @@ export async function compactLog(
   compacted.pragma('synchronous = OFF');
   compacted.pragma(`cache_size = -${cacheKibibytes}`);
   compacted.exec(schema);
-  insertRequestedRanges(compacted, log);
+  const insertRange = compacted.prepare('INSERT INTO wanted VALUES (?, ?, ?, 0)');
+  for (const { partition, seq } of log.backup.partitions) {
+    const [, throughSeq = 0] = log.to.partitions[partition] ?? [];
+    if (log.partitions?.has(partition) !== false) insertRange.run(partition, seq, throughSeq);
+  }
   const downloads = new DownloadedFiles(target, logArchiveDirectory(log.directory), basePath);
   const fetch = async (file: ArchivedLogFile) => ({ file, localPath: await downloads.file(file) });
   try {
@@ -105,24 +109,10 @@ export async function closeCompactedLog(compacted: Database.Database): Promise<v
   await rm(compacted.name, { force: true });
 }
 
-function insertRequestedRanges(
-  compacted: Database.Database,
-  { to, backup, partitions }: LogCompactionInput,
-): void {
-  const insert = compacted.prepare('INSERT INTO wanted VALUES (?, ?, ?, 0)');
-  for (const { partition, seq } of backup.partitions) {
-    const [, throughSeq = 0] = to.partitions[partition] ?? [];
-    if (partitions?.has(partition) !== false) insert.run(partition, seq, throughSeq);
-  }
-}
-
 /** Returns the files that contain the requested partitions, newest first and without duplicates. */
 function listLogFiles({ restorePoints, partitions }: LogCompactionInput): ArchivedLogFile[] {
-  const files = new Map(
-    restorePoints
-      .flatMap((restorePoint) => [...restorePoint.files].reverse())
-      .map((file) => [file.name, file]),
-  );
+  const newestFirst = restorePoints.flatMap((restorePoint) => [...restorePoint.files].reverse());
+  const files = new Map(newestFirst.map((file) => [file.name, file]));
   return [...files.values()].filter(
     (file) => partitions === null || file.partitions.some((partition) => partitions.has(partition)),
   );

@@ -20,16 +20,12 @@ export async function copyRecoveryPoint(
   const restorePoints = (await catalog.loadRestorePoints(point)).map(({ name }) => name);
   // A restore point that precedes the backup shows readers that retention has not pruned the start of the
   // log.
-  const earlier = catalog
-    .listTimelineRestorePoints(backup)
-    .findLast(({ wallMs }) => wallMs <= backupRecoveryPoint(backup).wallMs);
-  const first = earlier ?? catalog.listTimelineRestorePoints(backup)[0];
+  const timelinePoints = catalog.listTimelineRestorePoints(backup);
+  const backupMs = backupRecoveryPoint(backup).wallMs;
+  const first = timelinePoints.findLast(({ wallMs }) => wallMs <= backupMs) ?? timelinePoints[0];
   if (restorePoint !== null && first !== undefined) restorePoints.push(first.name);
   const files = (await catalog.listDataFiles(point)).map(({ name }) => name);
-  for (const name of new Set([
-    ...files,
-    ...restorePoints,
-    joinTargetPath(backup.directory, manifestFileName),
-  ]))
+  const manifest = joinTargetPath(backup.directory, manifestFileName);
+  for (const name of new Set([...files, ...restorePoints, manifest]))
     await destination.put(name, await readEntireFile(catalog.target, name));
 }

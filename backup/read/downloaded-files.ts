@@ -14,7 +14,7 @@ import { joinTargetPath } from '../../core/backup/target-layout.js';
 import { AgeError } from '../../platform/age-encryption.js';
 import { fileKinds, schemaVersion } from '../format/schema.js';
 import { readDataFile } from '../format/data-files.js';
-import { storedSha256, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFile, storedSha256, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Thrown when a file of a backup or log archive is missing or corrupt. Retrying does not help. */
 export class CorruptBackupError extends Error {
@@ -35,7 +35,7 @@ function hashMismatchError(name: string): CorruptBackupError {
  */
 export async function checkStoredFile(target: BackupTarget, { name, sha256 }: HashedFile): Promise<void> {
   const stored = await storedSha256(target, name).catch((error: unknown) => {
-    if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
+    if (!isMissingFile(error)) throw error;
     throw new CorruptBackupError(`${name} is missing.`, { cause: error });
   });
   if (stored !== sha256) throw hashMismatchError(name);
@@ -59,9 +59,8 @@ export async function classifyReadError(
   }
   const { code = '', message } = error as NodeJS.ErrnoException;
   const isUndecodable = error instanceof AgeError || code.startsWith('Z_');
-  return isUndecodable
-    ? new CorruptBackupError(`${file.name} cannot be decoded: ${message}.`, { cause: error })
-    : error;
+  if (!isUndecodable) return error;
+  return new CorruptBackupError(`${file.name} cannot be decoded: ${message}.`, { cause: error });
 }
 
 export class DownloadedFiles {
@@ -107,21 +106,9 @@ export class DownloadedFiles {
    *
    * @throws CorruptBackupError, TargetError
    */
-  async file(file: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
-    const localPath = this.localPathOf(file);
+  async file({ name, bytes, sha256 }: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>): Promise<string> {
+    const localPath = this.localPathOf(name);
     await mkdir(this.workDirectory, { recursive: true, mode: 0o700 });
-    await this.fetch(file, localPath);
-    return localPath;
-  }
-
-  private localPathOf({ name }: Pick<BackupFile, 'name'>): string {
-    return path.join(this.workDirectory, name.replace(/\.gz(\.age)?$/, '').replaceAll('/', '_'));
-  }
-
-  private async fetch(
-    { name, bytes, sha256 }: Pick<BackupFile, 'name' | 'bytes' | 'sha256'>,
-    localPath: string,
-  ): Promise<void> {
     const hash = createHash('sha256');
     let length = 0;
     const measure = (chunk: Uint8Array) => {
@@ -136,13 +123,18 @@ export class DownloadedFiles {
       throw await classifyReadError(this.target, stored, error);
     }
     if (length !== bytes || hash.digest('hex') !== sha256) throw hashMismatchError(stored.name);
+    return localPath;
+  }
+
+  private localPathOf(name: string): string {
+    return path.join(this.workDirectory, name.replace(/\.gz(\.age)?$/, '').replaceAll('/', '_'));
   }
 
   /** Closes and deletes the local copy of a file. */
   release(file: Pick<BackupFile, 'name'>): void {
     this.databases.get(file.name)?.close();
     this.databases.delete(file.name);
-    rmSync(this.localPathOf(file), { force: true });
+    rmSync(this.localPathOf(file.name), { force: true });
   }
 
   async close(): Promise<void> {

@@ -29,17 +29,10 @@ export interface ArchivedVersion {
   isExpiring: boolean;
 }
 
-type ChangeColumns = [
-  epoch: number,
-  seq: number,
-  kind: 'put' | 'delete',
-  contentType: string,
-  value: Uint8Array,
-  logTime: number,
-];
+type ChangeRow = Omit<ArchivedVersion, 'isDelete' | 'isExpiring'> & { kind: 'put' | 'delete' };
 
 const downloadConcurrency = 4;
-const changesSql = `SELECT epoch, seq, kind, content_type, value, log_time FROM changes
+const changesSql = `SELECT epoch, seq, kind, content_type AS contentType, value, log_time AS logTimeMs FROM changes
   WHERE partition = ? AND key = ? ORDER BY seq DESC`;
 
 /**
@@ -68,12 +61,8 @@ async function* readTimelineVersions(
   const downloads = new DownloadedFiles(target, logArchiveDirectory(directory), workDirectory);
   let lastSeq = Infinity;
   try {
-    for await (const { content: restorePoint } of readRestorePointsBackward(
-      restorePoints,
-      readRestorePoint,
-    )) {
-      const found = await readVersions(restorePoint, key, downloads);
-      for (const version of found) {
+    for await (const { content } of readRestorePointsBackward(restorePoints, readRestorePoint)) {
+      for (const version of await readVersions(content, key, downloads)) {
         // Files can overlap, so skip duplicates.
         if (version.seq < lastSeq) yield version;
         lastSeq = Math.min(lastSeq, version.seq);
@@ -95,23 +84,15 @@ async function readVersions(
   const fetch = async (file: ArchivedLogFile) => ({ file, localPath: await downloads.file(file) });
   for await (const { file, localPath } of prefetch(partitionFiles, downloadConcurrency, fetch)) {
     const database = new Database(localPath, { readonly: true });
-    const changes = database.prepare<[number, Uint8Array], ChangeColumns>(changesSql).raw();
+    const changes = database.prepare<[number, Uint8Array], ChangeRow>(changesSql);
     const rows = changes.all(partition, key);
     // The log entry of an expiring version also writes the key's expiry record.
-    const records = changes.all(partition, expiryRecordKey(key)).filter(([, , kind]) => kind === 'put');
-    const expiring = new Set(records.map(([, seq]) => seq));
+    const records = changes.all(partition, expiryRecordKey(key)).filter(({ kind }) => kind === 'put');
+    const expiring = new Set(records.map(({ seq }) => seq));
     database.close();
     downloads.release(file);
-    for (const [epoch, seq, kind, contentType, value, logTimeMs] of rows)
-      versions.push({
-        epoch,
-        seq,
-        isDelete: kind === 'delete',
-        contentType,
-        value,
-        logTimeMs,
-        isExpiring: expiring.has(seq),
-      });
+    for (const { kind, ...change } of rows)
+      versions.push({ ...change, isDelete: kind === 'delete', isExpiring: expiring.has(change.seq) });
   }
   return versions.sort((a, b) => b.seq - a.seq);
 }

@@ -74,7 +74,7 @@ export class KeySource {
   private constructor(
     private readonly catalog: BackupCatalog,
     private readonly point: RecoveryPointRef,
-    private readonly store: PointInTimeReader,
+    private readonly reader: PointInTimeReader,
     private readonly task: KeyReaderTask,
     private readonly partitions: readonly number[],
     private readonly wall: () => number,
@@ -88,34 +88,28 @@ export class KeySource {
    */
   static async open(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
     try {
-      return await KeySource.select(task, wall);
+      const { target: location, workDirectory } = task;
+      const target = await (typeof location === 'string' ? openTargetAt(location) : openTarget(location));
+      const catalog = await BackupCatalog.open(target);
+      const needed = ({ backup }: RecoveryPointRef) =>
+        partitionsForPrefix(backup.manifest, Buffer.from(task.prefix));
+      const point = await catalog.selectIntact(toRecoveryTarget(task), async (point) => {
+        if (task.verifyFirst !== true) return;
+        await catalog.checkKeys(point);
+        await catalog.checkFiles(point, needed(point));
+      });
+      const partitions = needed(point);
+      const name = formatRecoveryPoint(point);
+      const reader = await PointInTimeReader.open(target, name, workDirectory, { partitions });
+      return new KeySource(catalog, point, reader, task, partitions, wall);
     } catch (error) {
       throw toReaderFailure(error);
     }
   }
 
-  private static async select(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
-    const target = await (typeof task.target === 'string'
-      ? openTargetAt(task.target)
-      : openTarget(task.target));
-    const catalog = await BackupCatalog.open(target);
-    const needed = ({ backup }: RecoveryPointRef) =>
-      partitionsForPrefix(backup.manifest, Buffer.from(task.prefix));
-    const point = await catalog.selectIntact(toRecoveryTarget(task), async (point) => {
-      if (task.verifyFirst !== true) return;
-      await catalog.checkKeys(point);
-      await catalog.checkFiles(point, needed(point));
-    });
-    const partitions = needed(point);
-    const store = await PointInTimeReader.open(target, formatRecoveryPoint(point), task.workDirectory, {
-      partitions,
-    });
-    return new KeySource(catalog, point, store, task, partitions, wall);
-  }
-
   get found(): SelectedBackupInfo {
-    const { id, clusterId, mark } = this.store.manifest;
-    const instantMs = mark === null ? null : this.store.instantMs;
+    const { id, clusterId, mark } = this.reader.manifest;
+    const instantMs = mark === null ? null : this.reader.instantMs;
     const [directory, hasLog] = [this.point.backup.directory, this.point.restorePoint !== null];
     return { id, clusterId, instantMs, directory, hasLog, partitions: this.partitions.length };
   }
@@ -129,11 +123,8 @@ export class KeySource {
     try {
       yield* this.readBatches();
     } catch (error) {
-      const explained = this.catalog.explainError(
-        error,
-        toRecoveryTarget(this.task),
-        formatRecoveryPoint(this.point),
-      );
+      const failed = formatRecoveryPoint(this.point);
+      const explained = this.catalog.explainError(error, toRecoveryTarget(this.task), failed);
       throw toReaderFailure(await explained.catch((cause: unknown) => cause));
     }
   }
@@ -142,11 +133,11 @@ export class KeySource {
     let expired = 0;
     for (const [index, partition] of this.partitions.entries()) {
       if (index < this.task.skipPartitions) continue;
-      const source = await this.store.partition(partition);
+      const source = await this.reader.partition(partition);
       const selection = {
         prefix: Buffer.from(this.task.prefix),
         // Measured per partition, so that the duration of a restore does not extend TTLs.
-        elapsedMs: Math.max(0, this.wall() - this.store.instantMs),
+        elapsedMs: Math.max(0, this.wall() - this.reader.instantMs),
         wallMs: this.wall(),
         onExpired: () => void (expired += 1),
       };
@@ -169,7 +160,7 @@ export class KeySource {
   }
 
   close(): Promise<void> {
-    return this.store.close();
+    return this.reader.close();
   }
 }
 

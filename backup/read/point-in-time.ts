@@ -45,18 +45,13 @@ export class PointInTimeReader {
     const { manifest: backup } = reader;
     const timeline = parentTimelineDirectory(directory);
     const read = (restorePoint: { name: string }) => requireRestorePoint(target, restorePoint);
-    const chain =
-      name === null
-        ? []
-        : await restorePointsAfterBackup(backup, { name }, await listRestorePoints(target, timeline), read);
+    const timelinePoints = name === null ? [] : await listRestorePoints(target, timeline);
+    const chain = name === null ? [] : await restorePointsAfterBackup(backup, { name }, timelinePoints, read);
     const restorePoints = chain.map(({ content }) => content);
     return new PointInTimeReader(reader, restorePoints[0] ?? null, (to) => {
       const requested = partitions === undefined ? null : new Set(partitions);
-      return compactLog(
-        target,
-        { directory: timeline, to, restorePoints, backup, partitions: requested, idempotencyTtlMs },
-        workDirectory,
-      );
+      const log = { directory: timeline, to, restorePoints, backup, partitions: requested, idempotencyTtlMs };
+      return compactLog(target, log, workDirectory);
     });
   }
 

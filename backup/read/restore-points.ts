@@ -6,13 +6,14 @@ import {
   coversRestorePoint,
   type RestorePoint,
 } from '../../core/backup/restore-point.js';
-import { InvalidMetadataError, type Manifest } from '../../core/backup/manifest.js';
+import type { Manifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError } from '../../core/backup/metadata.js';
 import { logArchiveDirectory, parseRestorePointFileName } from '../../core/backup/target-layout.js';
 import type { ContiguousLogRange, RestorePointFile } from '../../core/backup/recovery-window.js';
 import { checkBackupFormat } from '../../core/ring/data-format.js';
 import { CorruptBackupError } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
-import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 export interface LoadedRestorePoint extends RestorePointFile {
   content: RestorePoint;
@@ -76,17 +77,10 @@ export async function requireRestorePoint(
   } catch (error) {
     if (error instanceof InvalidMetadataError)
       throw new CorruptBackupError(`${name}: ${error.message}`, { cause: error });
-    if (error instanceof TargetError && error.kind === 'missing')
+    if (isMissingFile(error))
       throw new CorruptBackupError(`The restore point ${name} is missing.`, { cause: error });
     throw error;
   }
-}
-
-/**
- * Returns the contiguous log ranges of a timeline directory. See {@link readLogRanges}. @throws TargetError
- */
-export async function findLogRanges(target: BackupTarget, directory: string): Promise<ContiguousLogRange[]> {
-  return readLogRanges(target, directory, await listRestorePoints(target, directory));
 }
 
 /**
@@ -129,10 +123,7 @@ export async function* readRestorePointsBackward(
   read: (restorePoint: RestorePointFile) => Promise<RestorePoint>,
 ): AsyncGenerator<LoadedRestorePoint, void, undefined> {
   let later: LoadedRestorePoint | undefined;
-  const readOne = async (restorePoint: RestorePointFile) => ({
-    ...restorePoint,
-    content: await read(restorePoint),
-  });
+  const readOne = async (file: RestorePointFile) => ({ ...file, content: await read(file) });
   for await (const restorePoint of prefetch([...restorePoints].reverse(), readConcurrency, readOne)) {
     if (later !== undefined && restorePoint.number < later.number - 1 && later.number > later.content.first)
       throw missingPredecessorError(later);
@@ -163,19 +154,16 @@ export async function restorePointsAfterBackup(
   if (!coversRestorePoint(backup, last))
     throw new CorruptBackupError(`The log archive is not contiguous from backup ${backup.id} to ${to.name}.`);
   const upToTarget = timelinePoints.slice(0, timelinePoints.findIndex(({ name }) => name === to.name) + 1);
+  const inRange = upToTarget.filter(({ number }) => number >= last.first);
   const restorePoints: LoadedRestorePoint[] = [];
-  for await (const restorePoint of readRestorePointsBackward(
-    upToTarget.filter(({ number }) => number >= last.first),
-    read,
-  )) {
-    if (!belongsToTimeline(restorePoint.content, backup))
-      throw new CorruptBackupError(
-        `The restore point ${restorePoint.name} belongs to another cluster or timeline.`,
-      );
+  for await (const restorePoint of readRestorePointsBackward(inRange, read)) {
+    const { name, content } = restorePoint;
+    if (!belongsToTimeline(content, backup))
+      throw new CorruptBackupError(`The restore point ${name} belongs to another cluster or timeline.`);
     restorePoints.push(restorePoint);
     // This restore point is included although the backup covers it, because its log files may also contain
     // later entries.
-    if (isCoveredByBackup(restorePoint.content, backup)) return restorePoints;
+    if (isCoveredByBackup(content, backup)) return restorePoints;
   }
   const oldest = restorePoints.at(-1);
   if (oldest === undefined) throw new CorruptBackupError(`The restore point ${to.name} is missing.`);

@@ -84,15 +84,11 @@ export class RestoredPartition {
   }
 
   private readPosition(rowFile: Database.Database): { seq: number; logTime: number } {
-    const found = rowFile
-      .prepare<[], [partition: number, seq: number, logTime: number]>(
-        'SELECT partition, seq, log_time FROM about',
-      )
-      .raw()
-      .get();
-    if (found?.[0] !== this.partition)
+    const sql = 'SELECT partition, seq, log_time AS logTime FROM about';
+    const found = rowFile.prepare<[], { partition: number; seq: number; logTime: number }>(sql).get();
+    if (found?.partition !== this.partition)
       throw new CorruptBackupError(`A file of partition ${this.partition} contains a different partition.`);
-    return { seq: found[1], logTime: found[2] };
+    return found;
   }
 
   /**
@@ -123,6 +119,7 @@ export class RestoredPartition {
          value = excluded.value, kind = excluded.kind
        WHERE excluded.seq > newest.seq`,
     );
+    const range = [this.partition, this.baseSeq, this.seq] as const;
     let logTime = 0;
     this.latestChanges.exec('BEGIN');
     for (const tail of this.tails) {
@@ -132,11 +129,7 @@ export class RestoredPartition {
            WHERE partition = ? AND seq > ? AND seq <= ?`,
         )
         .raw();
-      for (const [key, epoch, seq, contentType, value, kind, time] of changes.iterate(
-        this.partition,
-        this.baseSeq,
-        this.seq,
-      )) {
+      for (const [key, epoch, seq, contentType, value, kind, time] of changes.iterate(...range)) {
         put.run(key, epoch, seq, contentType, value, kind);
         logTime = Math.max(logTime, time);
       }

@@ -1,13 +1,14 @@
 /** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
 import { basename, dirname } from 'node:path/posix';
 import type { StoredBackup } from '../../core/backup/choose-backup.js';
-import { InvalidMetadataError, parseManifest, type Manifest } from '../../core/backup/manifest.js';
+import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError } from '../../core/backup/metadata.js';
 import * as names from '../../core/backup/target-layout.js';
 import { parentTimelineDirectory, type RestorePointFile } from '../../core/backup/recovery-window.js';
 import type { TargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
 import { readLatestPointer } from '../format/latest-pointer.js';
 import { sortRestorePoints, parseRestorePointFile } from './restore-points.js';
-import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 export interface ScannedTarget extends TargetContents {
   backups: StoredBackup[];
@@ -34,27 +35,23 @@ export async function scanTarget(target: BackupTarget, prefix = ''): Promise<Sca
   const restorePoints = new Map<string, RestorePointFile[]>();
   for (const [directory, files] of listing) {
     const found = [...files].flatMap((name) => parseRestorePointFile(`${directory}/${name}`) ?? []);
-    const isLog =
-      found.length > 0 &&
-      directory === `${names.logArchiveDirectory(parentTimelineDirectory(directory))}/marks`;
+    const timeline = parentTimelineDirectory(directory);
+    const isLog = found.length > 0 && directory === `${names.logArchiveDirectory(timeline)}/marks`;
+    const skip = (reason: string) => warnings.push(`skipped ${directory}: ${reason}`);
     const isBackup = files.has(names.manifestFileName) && looksLikeBackup(directory, files);
     if (!isBackup && !files.has(names.expiredManifestFileName) && [...files].some(names.isDataFileName))
-      warnings.push(
-        `skipped ${directory}: it has no manifest, so the backup is running, was interrupted or is corrupt`,
-      );
+      skip('it has no manifest, so the backup is running, was interrupted or is corrupt');
     if (!isLog && !isBackup) continue;
     if (directory !== '.' && !names.isSafePath(directory)) {
-      warnings.push(
-        `skipped ${directory}: directory names may contain only letters, digits, "_", "." and "-"`,
-      );
+      skip('directory names may contain only letters, digits, "_", "." and "-"');
     } else if (isLog) {
-      restorePoints.set(parentTimelineDirectory(directory), sortRestorePoints(found));
+      restorePoints.set(timeline, sortRestorePoints(found));
     } else {
       const backup = await readBackup(target, directory, files, pointedTo.has(directory));
-      if (backup !== null && 'manifest' in backup) backups.push(backup);
-      else if (backup !== null && isCertainlyBackup(directory, files)) unreadable.push(backup);
-      else if (backup !== null)
-        warnings.push(`skipped ${directory}: it has no backup files or usable manifest`);
+      if (backup === null) continue;
+      if ('manifest' in backup) backups.push(backup);
+      else if (isCertainlyBackup(directory, files)) unreadable.push(backup);
+      else skip('it has no backup files or usable manifest');
     }
   }
   backups.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
@@ -81,9 +78,8 @@ async function followPointers(
       if (!files.has(names.pointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
       const name = await readLatestPointer(target, pointer);
       if (name === null) {
-        warnings.push(
-          `${pointer} is corrupt, so a deletion of the newest ${kind === 'mark' ? 'restore point' : kind} cannot be detected`,
-        );
+        const subject = kind === 'mark' ? 'restore point' : kind;
+        warnings.push(`${pointer} is corrupt, so a deletion of the newest ${subject} cannot be detected`);
         continue;
       }
       const directory = names.joinTargetPath(timeline, kind === 'backup' ? `backups/${name}` : 'log/marks');
@@ -152,7 +148,7 @@ async function readBackup(
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {
     if (error instanceof InvalidMetadataError) return unreadable(error.message);
-    if (!(error instanceof TargetError) || error.kind !== 'missing') throw error;
+    if (!isMissingFile(error)) throw error;
     return isPointedTo ? unreadable('The manifest of the newest backup is missing.') : null;
   }
 }

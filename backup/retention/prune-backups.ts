@@ -1,6 +1,6 @@
 /**
- * Lists the backups of one cluster incarnation from their manifests, and deletes those that are no longer
- * retained. The retention rules are in `core/backup/retention.ts`.
+ * Applies retention to one timeline directory of a backup target: lists its backups, and deletes the backups
+ * and log archive files that are no longer needed. The retention rules are in `core/backup/retention.ts`.
  */
 import {
   sanitizeReason,
@@ -8,22 +8,27 @@ import {
   type BackupReportOf,
   type BackupSummary,
 } from '../../core/backup/backup-message.js';
+import { totalBackupBytes, parseManifest, type Manifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError } from '../../core/backup/metadata.js';
+import { coversRestorePoint } from '../../core/backup/restore-point.js';
 import {
-  InvalidMetadataError,
-  totalBackupBytes,
-  parseManifest,
-  type Manifest,
-} from '../../core/backup/manifest.js';
-import { expiredManifestFileName, isBackupId, manifestFileName } from '../../core/backup/target-layout.js';
+  expiredManifestFileName,
+  isBackupId,
+  logArchiveDirectory,
+  manifestFileName,
+} from '../../core/backup/target-layout.js';
 import {
   isDeletionDue,
   deletionGracePeriodMs,
   disabledRecoveryWindowMs,
+  logRetentionCutoffMs,
+  planLogDeletion,
   planRetention,
+  type ArchivedRanges,
   type RetentionPolicy,
 } from '../../core/backup/retention.js';
-import { readEntireFile, TargetError, type StoredFile, type BackupTarget } from '../targets/target.js';
-import { listLogArchive, pruneLogArchive } from './prune-log-archive.js';
+import { listRestorePoints, readLogRanges } from '../read/restore-points.js';
+import { isMissingFile, readEntireFile, type StoredFile, type BackupTarget } from '../targets/target.js';
 
 interface BackupDirectory {
   id: string;
@@ -33,10 +38,7 @@ interface BackupDirectory {
   manifest: Manifest | null;
 }
 
-interface PruneCommand extends Pick<
-  BackupCommandOf<'survey'>,
-  'run' | 'directory' | 'wallMs' | 'busy' | 'logMs'
-> {
+interface PruneCommand extends Omit<BackupCommandOf<'survey'>, 'type' | 'target' | 'keep'> {
   keep: RetentionPolicy | null;
 }
 
@@ -49,12 +51,12 @@ export async function pruneBackups(
 ): Promise<BackupReportOf<'surveyed'>> {
   const { run, directory, wallMs, busy, keep, logMs } = command;
   const report = { type: 'surveyed' as const, run };
+  const windowMs = logMs ?? disabledRecoveryWindowMs;
   try {
     const found = await listBackupDirectories(target, `${directory}/backups/`);
-    const manifests = found.flatMap(({ manifest }) => (manifest === null ? [] : [manifest]));
+    const manifests = found.flatMap(({ manifest }) => manifest ?? []);
     const log = logMs === null ? undefined : await listLogArchive(target, directory, manifests, wallMs);
-    const expired =
-      keep === null ? [] : planRetention(manifests, keep, wallMs, logMs ?? disabledRecoveryWindowMs, log);
+    const expired = keep === null ? [] : planRetention(manifests, keep, wallMs, windowMs, log);
     if (keep !== null) {
       for (const id of expired) await expireBackup(target, `${directory}/backups/${id}`);
       const others = found.filter(({ id }) => id !== busy && !expired.includes(id));
@@ -62,17 +64,39 @@ export async function pruneBackups(
         await deleteUnreferencedFiles(target, `${directory}/backups/${other.id}`, other, wallMs);
     }
     const kept = manifests.filter(({ id }) => !expired.includes(id));
-    if (log !== undefined) await pruneLogArchive(target, log, kept, logMs ?? disabledRecoveryWindowMs);
-    const newestFirst = kept.sort((a, b) => b.begunAtMs - a.begunAtMs).slice(0, maxReportedBackups);
-    return {
-      ...report,
-      reason: '',
-      backups: newestFirst.map(toBackupSummary),
-      expired: expired.slice(0, maxReportedBackups),
-    };
+    if (log !== undefined) {
+      const neededFromMs = logRetentionCutoffMs(kept, windowMs, log);
+      for (const name of planLogDeletion(log.files, neededFromMs)) await target.delete(name);
+    }
+    kept.sort((a, b) => b.begunAtMs - a.begunAtMs);
+    const backups = kept.slice(0, maxReportedBackups).map(toBackupSummary);
+    return { ...report, reason: '', backups, expired: expired.slice(0, maxReportedBackups) };
   } catch (error) {
     return { ...report, reason: sanitizeReason((error as Error).message), backups: [], expired: [] };
   }
+}
+
+/**
+ * Lists the files of a timeline's log archive, and its gap-free ranges.
+ *
+ * @param directory - The timeline directory.
+ * @param backups - The backups in that directory.
+ */
+async function listLogArchive(
+  target: BackupTarget,
+  directory: string,
+  backups: readonly Manifest[],
+  wallMs: number,
+): Promise<ArchivedRanges & { files: StoredFile[] }> {
+  const files: StoredFile[] = [];
+  for await (const file of target.list(`${logArchiveDirectory(directory)}/`)) files.push(file);
+  const newestMs = files.reduce((newest, { changedAtMs }) => Math.max(newest, changedAtMs), 0);
+  const restorePoints = await listRestorePoints(target, directory);
+  const ranges = (await readLogRanges(target, directory, restorePoints)).map(({ last }) => {
+    const bases = backups.filter((backup) => coversRestorePoint(backup, last));
+    return { toMs: last.wallMs, baseIds: new Set(bases.map(({ id }) => id)) };
+  });
+  return { files, ranges, endMs: files.length === 0 ? wallMs : Math.min(wallMs, newestMs) };
 }
 
 function toBackupSummary(manifest: Manifest): BackupSummary {
@@ -105,9 +129,8 @@ async function readManifest(target: BackupTarget, name: string): Promise<Manifes
   try {
     return parseManifest((await readEntireFile(target, name)).toString());
   } catch (error) {
-    if (error instanceof InvalidMetadataError) return null;
-    // A concurrent retention pass has expired it.
-    if (error instanceof TargetError && error.kind === 'missing') return null;
+    // The manifest is missing if a concurrent retention pass has expired the backup.
+    if (error instanceof InvalidMetadataError || isMissingFile(error)) return null;
     throw error;
   }
 }
@@ -127,25 +150,20 @@ async function expireBackup(target: BackupTarget, directory: string): Promise<vo
 async function deleteUnreferencedFiles(
   target: BackupTarget,
   directory: string,
-  found: BackupDirectory,
+  { files, manifest }: BackupDirectory,
   wallMs: number,
 ): Promise<void> {
-  const { files, manifest } = found;
   const hasManifest = files.some(({ name }) => name === manifestFileName);
   const expiredAtMs = files.find(({ name }) => name === expiredManifestFileName)?.changedAtMs ?? null;
   const newestAtMs = Math.max(...files.map(({ changedAtMs }) => changedAtMs));
   const isDue = isDeletionDue({ hasManifest, expiredAtMs, newestAtMs }, wallMs);
-  const referenced = new Set([
-    manifestFileName,
-    expiredManifestFileName,
-    ...(manifest?.files ?? []).map(({ name }) => name),
-  ]);
+  const dataFiles = (manifest?.files ?? []).map(({ name }) => name);
+  const referenced = new Set([manifestFileName, expiredManifestFileName, ...dataFiles]);
   const isStray = ({ name, changedAtMs }: StoredFile) =>
     manifest !== null && !referenced.has(name) && wallMs - changedAtMs >= deletionGracePeriodMs;
   const obsolete = isDue ? files : files.filter(isStray);
   // Delete the `expired` file last, because it records when the grace period started.
-  const sorted = obsolete.sort(
-    (a, b) => Number(a.name === expiredManifestFileName) - Number(b.name === expiredManifestFileName),
-  );
-  for (const { name } of sorted) await target.delete(`${directory}/${name}`);
+  const rank = ({ name }: StoredFile) => Number(name === expiredManifestFileName);
+  obsolete.sort((a, b) => rank(a) - rank(b));
+  for (const { name } of obsolete) await target.delete(`${directory}/${name}`);
 }

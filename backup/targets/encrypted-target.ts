@@ -1,36 +1,20 @@
 /** Wraps a target with the keys that `data-files.ts` uses to encrypt and decrypt its files. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import type { Readable } from 'node:stream';
 import { parseAgeIdentities, isRecipient } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { TargetError, type BackupKeys, type StoredFile, type BackupTarget } from './target.js';
+import { TargetError, type BackupKeys, type BackupTarget } from './target.js';
 
-export class EncryptedTarget implements BackupTarget {
-  readonly description: string;
-
-  constructor(
-    private readonly target: BackupTarget,
-    readonly keys: BackupKeys,
-  ) {
-    this.description = target.description;
-  }
-
-  put(name: string, content: Uint8Array): Promise<void> {
-    return this.target.put(name, content);
-  }
-
-  get(name: string): Promise<Readable> {
-    return this.target.get(name);
-  }
-
-  list(prefix: string): AsyncIterable<StoredFile> {
-    return this.target.list(prefix);
-  }
-
-  delete(name: string): Promise<void> {
-    return this.target.delete(name);
-  }
+/** Returns a view of `target` through which data files are encrypted and decrypted with `keys`. */
+export function withBackupKeys(target: BackupTarget, keys: BackupKeys): BackupTarget {
+  return {
+    description: target.description,
+    keys,
+    put: (name, content) => target.put(name, content),
+    get: (name) => target.get(name),
+    list: (prefix) => target.list(prefix),
+    delete: (name) => target.delete(name),
+  };
 }
 
 /**

@@ -2,7 +2,7 @@
 import { parseTarget, validateTargetSpec, type TargetSpec } from '../../core/backup/target-spec.js';
 import { PvcTarget, inheritedClusterKeys } from './pvc-target.js';
 import { DirectoryTarget } from './directory-target.js';
-import { EncryptedTarget, loadBackupKeys } from './encrypted-target.js';
+import { loadBackupKeys, withBackupKeys } from './encrypted-target.js';
 import type { BackupTarget } from './target.js';
 
 /** The location of a backup target is malformed. */
@@ -37,7 +37,7 @@ export async function openSerializedTarget(json: string): Promise<BackupTarget> 
 /** Opens the target, together with its encryption keys. @throws TargetError if a key is invalid. */
 export async function openTarget(spec: TargetSpec): Promise<BackupTarget> {
   const keys = loadBackupKeys(spec.recipients ?? []);
-  return new EncryptedTarget(await openLocation(spec), keys);
+  return withBackupKeys(await openLocation(spec), keys);
 }
 
 async function openLocation(spec: TargetSpec): Promise<BackupTarget> {

@@ -61,20 +61,16 @@ async function handleRequest(
 ): Promise<void> {
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://volume');
   const name = decodeURIComponent(pathname.slice(1));
-  switch (request.method) {
-    case 'PUT':
-      await directory.put(name, readBody(request));
-      break;
-    case 'DELETE':
-      await directory.delete(name);
-      break;
-    case 'GET':
-      if (name !== '') return pipeline(await directory.get(name), response);
-      response.end(JSON.stringify(await listFiles(directory, searchParams.get('prefix') ?? '')));
-      return;
-    default:
-      throw new TargetError('refused', 'unsupported method: use PUT, GET or DELETE');
+  if (request.method === 'GET') {
+    if (name !== '') return pipeline(await directory.get(name), response);
+    const files: StoredFile[] = [];
+    for await (const file of directory.list(searchParams.get('prefix') ?? '')) files.push(file);
+    response.end(JSON.stringify(files));
+    return;
   }
+  if (request.method === 'PUT') await directory.put(name, readBody(request));
+  else if (request.method === 'DELETE') await directory.delete(name);
+  else throw new TargetError('refused', 'unsupported method: use PUT, GET or DELETE');
   response.writeHead(204).end();
 }
 
@@ -90,10 +86,4 @@ async function* readBody(request: IncomingMessage): AsyncGenerator<Buffer> {
     if (length > maxUploadBytes) throw new TargetError('refused', 'the uploaded backup file is too large');
     yield chunk;
   }
-}
-
-async function listFiles(directory: DirectoryTarget, prefix: string): Promise<StoredFile[]> {
-  const files: StoredFile[] = [];
-  for await (const file of directory.list(prefix)) files.push(file);
-  return files;
 }

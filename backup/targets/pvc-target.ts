@@ -92,7 +92,7 @@ export class PvcTarget implements BackupTarget {
   private async request(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.requestOnce(method, pathname, content);
+        return await this.requestWithAnyKey((key) => this.send(key, method, pathname, content));
       } catch (error) {
         const failure = error instanceof TargetError ? error : this.unreachable(error);
         if (failure.kind !== 'unreachable' || attempt >= maxAttempts) throw failure;
@@ -101,16 +101,12 @@ export class PvcTarget implements BackupTarget {
     }
   }
 
-  private async requestOnce(
-    method: string,
-    pathname: string,
-    content?: Uint8Array,
-  ): Promise<IncomingMessage> {
+  private async requestWithAnyKey(send: (key: ClusterKey) => Promise<IncomingMessage>) {
     let cause: unknown;
     for (const key of this.clusterKeys.all) {
       let response: IncomingMessage;
       try {
-        response = await this.send(key, method, pathname, content);
+        response = await send(key);
       } catch (error) {
         // The cluster key may be being rotated, so try the next one.
         cause = error;

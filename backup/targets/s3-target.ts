@@ -32,16 +32,13 @@ const permanentErrorCodes = new Set([
 export class S3Target implements BackupTarget {
   readonly description: string;
   private client: S3Client;
-  private readonly bucket: string;
   private readonly prefix: string;
 
   constructor(private readonly location: S3Location) {
     // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
-    const { bucket, prefix } = location;
     this.description = describeTarget({ s3: location });
-    this.bucket = bucket;
-    this.prefix = prefix === '' ? '' : `${prefix}/`;
+    this.prefix = location.prefix === '' ? '' : `${location.prefix}/`;
     this.client = this.createClient({ connectionTimeout: connectTimeoutMs, socketTimeout: idleTimeoutMs });
   }
 
@@ -60,18 +57,22 @@ export class S3Target implements BackupTarget {
     });
   }
 
+  private object(name: string) {
+    return { Bucket: this.location.bucket, Key: this.prefix + name };
+  }
+
   async put(name: string, content: Uint8Array): Promise<void> {
-    const object = { Bucket: this.bucket, Key: this.prefix + name };
-    await this.request(`cannot write ${name}`, () =>
-      this.client.send(new PutObjectCommand({ ...object, Body: content, ContentLength: content.length })),
-    );
+    const command = new PutObjectCommand({
+      ...this.object(name),
+      Body: content,
+      ContentLength: content.length,
+    });
+    await this.request(`cannot write ${name}`, () => this.client.send(command));
   }
 
   async get(name: string): Promise<Readable> {
-    const found = await this.request(`cannot read ${name}`, () =>
-      this.client.send(new GetObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
-    );
-    const { Body: body } = found;
+    const command = new GetObjectCommand(this.object(name));
+    const { Body: body } = await this.request(`cannot read ${name}`, () => this.client.send(command));
     if (body === undefined)
       throw new TargetError('unreachable', `${this.description}: ${name} has no content`);
     const chunks = readBody(body as Readable, `${this.description}: cannot read ${name}`);
@@ -81,15 +82,9 @@ export class S3Target implements BackupTarget {
   async *list(prefix: string): AsyncIterable<StoredFile> {
     let next: string | undefined;
     do {
-      const page = await this.request(`cannot list ${prefix}`, () =>
-        this.client.send(
-          new ListObjectsV2Command({
-            Bucket: this.bucket,
-            Prefix: this.prefix + prefix,
-            ...(next === undefined ? {} : { ContinuationToken: next }),
-          }),
-        ),
-      );
+      const input = { Bucket: this.location.bucket, Prefix: this.prefix + prefix, ContinuationToken: next };
+      const command = new ListObjectsV2Command(input);
+      const page = await this.request(`cannot list ${prefix}`, () => this.client.send(command));
       for (const { Key: key = '', Size: bytes = 0, LastModified: changedAt } of page.Contents ?? [])
         yield { name: key.slice(this.prefix.length), bytes, changedAtMs: changedAt?.getTime() ?? 0 };
       next = page.IsTruncated === true ? page.NextContinuationToken : undefined;
@@ -97,9 +92,8 @@ export class S3Target implements BackupTarget {
   }
 
   async delete(name: string): Promise<void> {
-    await this.request(`cannot delete ${name}`, () =>
-      this.client.send(new DeleteObjectCommand({ Bucket: this.bucket, Key: this.prefix + name })),
-    );
+    const command = new DeleteObjectCommand(this.object(name));
+    await this.request(`cannot delete ${name}`, () => this.client.send(command));
   }
 
   private async request<T>(action: string, call: () => Promise<T>): Promise<T> {

@@ -55,6 +55,11 @@ export class TargetError extends Error {
   }
 }
 
+/** Returns whether `error` reports that a file does not exist in the backup target. */
+export function isMissingFile(error: unknown): boolean {
+  return error instanceof TargetError && error.kind === 'missing';
+}
+
 export async function readEntireFile(target: BackupTarget, name: string): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for await (const chunk of await target.get(name)) chunks.push(chunk as Buffer);

@@ -1,6 +1,7 @@
 /** Checks that the files on which a new restore point depends still exist in the target. */
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
-import { InvalidMetadataError, parseManifest } from '../../core/backup/manifest.js';
+import { parseManifest } from '../../core/backup/manifest.js';
+import { InvalidMetadataError } from '../../core/backup/metadata.js';
 import {
   backupDirectory,
   logArchiveDirectory,
@@ -8,7 +9,7 @@ import {
   manifestFileName,
 } from '../../core/backup/target-layout.js';
 import { isEncrypted } from '../format/data-files.js';
-import { readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
  * Returns whether the restore point with this number exists.
@@ -23,7 +24,7 @@ export async function hasRestorePoint(
   lastWritten: string,
 ): Promise<boolean> {
   const prefix = `${logArchiveDirectory(directory)}/${restorePointFilePrefix(number)}`;
-  if (lastWritten.startsWith(prefix)) return (await readIfPresent(target, lastWritten)) !== null;
+  if (lastWritten.startsWith(prefix)) return isPresent(target, lastWritten);
   for await (const { name } of target.list(prefix)) if (name.endsWith('.json')) return true;
   return false;
 }
@@ -39,25 +40,25 @@ export async function checkBaseBackup(
   directory: string,
   id: string,
 ): Promise<LogArchiveReportOf<'unusableBase'>['problem'] | null> {
-  const content = await readIfPresent(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
-  if (content === null) return 'missing';
   try {
+    const content = await readEntireFile(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
     const { files, recipients } = parseManifest(content.toString());
     // Older manifests do not list their recipients.
     if (recipients === undefined && files.some(({ name }) => isEncrypted(name))) return 'recipients';
     const normalized = (keys: readonly string[] = []) => [...new Set(keys)].sort().join();
     return normalized(recipients) === normalized(target.keys?.recipients) ? null : 'recipients';
   } catch (error) {
-    if (error instanceof InvalidMetadataError) return 'missing';
+    if (error instanceof InvalidMetadataError || isMissingFile(error)) return 'missing';
     throw error;
   }
 }
 
-async function readIfPresent(target: BackupTarget, name: string): Promise<Buffer | null> {
+async function isPresent(target: BackupTarget, name: string): Promise<boolean> {
   try {
-    return await readEntireFile(target, name);
+    await readEntireFile(target, name);
+    return true;
   } catch (error) {
-    if (error instanceof TargetError && error.kind === 'missing') return null;
+    if (isMissingFile(error)) return false;
     throw error;
   }
 }

@@ -79,7 +79,7 @@ const maxAttempts = 3;
 export async function verifyTarget(target: BackupTarget, options: VerifyOptions): Promise<VerifyReport> {
   for (let attempt = 1; ; attempt += 1) {
     const catalog = await BackupCatalog.open(target);
-    const report = await verifyCatalog(catalog, options);
+    const report = await new Verification(catalog, options).run();
     const shouldRetry = options.all && report.problems.length > 0 && attempt < maxAttempts;
     if (!shouldRetry || !(await wasPruned(catalog))) return report;
   }
@@ -95,17 +95,8 @@ async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean>
   return false;
 }
 
-async function verifyCatalog(catalog: BackupCatalog, options: VerifyOptions): Promise<VerifyReport> {
-  const verification = new Verification(catalog, options);
-  const clusters = listClusterIds(catalog.timelines);
-  const isEveryCluster = options.all && options.store === '' && options.backup === '' && clusters.length > 1;
-  for (const store of isEveryCluster ? clusters : [options.store])
-    await verification.run({ ...options, store });
-  return verification.report;
-}
-
 class Verification {
-  readonly report: VerifyReport;
+  private readonly report: VerifyReport;
   /** Verification result of each recovery point checked so far: true if it is intact. */
   private readonly results = new Map<string, boolean>();
 
@@ -116,7 +107,17 @@ class Verification {
     this.report = { problems: [], warnings: [...catalog.warnings], ranges: [], unchecked: 0 };
   }
 
-  async run(request: RecoveryTarget): Promise<void> {
+  async run(): Promise<VerifyReport> {
+    const { options } = this;
+    const clusters = listClusterIds(this.catalog.timelines);
+    const isEveryCluster =
+      options.all && options.store === '' && options.backup === '' && clusters.length > 1;
+    for (const store of isEveryCluster ? clusters : [options.store])
+      await this.verifyCluster({ ...options, store });
+    return this.report;
+  }
+
+  private async verifyCluster(request: RecoveryTarget): Promise<void> {
     try {
       const { timelines } = this.catalog.scope(request);
       const selected = await this.verifySelected(request);

@@ -31,10 +31,9 @@ export interface RestorePointDraft {
 
 /**
  * Maximum number of archived log files that one restore point lists. More accumulate only after days without
- * a restore point. The files are then discarded, and the archive continues after a gap.
+ * a restore point. They are then never listed, and the archive continues after a gap.
  */
 const filesMax = 20_000;
-const unknown: PartitionState = { sinceSeq: -1, listedSeq: -1, throughSeq: -1 };
 
 export class ArchivedPositionTracker {
   private readonly partitionStates: PartitionState[];
@@ -49,9 +48,8 @@ export class ArchivedPositionTracker {
   /** @param latest - Positions of the latest restore point, or null to start a new archive. */
   constructor(partitionCount: number, latest: LatestRestorePoint['partitions'] | null) {
     this.partitionStates = Array.from({ length: partitionCount }, (_, partition) => {
-      const found = latest?.[partition];
-      if (found === undefined) return { ...unknown };
-      const { seq, sinceSeq } = found;
+      // -1 means that the position is not known yet.
+      const { seq, sinceSeq } = latest?.[partition] ?? { seq: -1, sinceSeq: -1 };
       return { sinceSeq, listedSeq: seq, throughSeq: seq };
     });
     if (latest === null) this.gaps = 1;
@@ -80,13 +78,8 @@ export class ArchivedPositionTracker {
     this.gaps += 1;
   }
 
-  recordFile({
-    name,
-    bytes,
-    sha256,
-    rows,
-    ranges,
-  }: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
+  recordFile(report: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
+    const { name, bytes, sha256, rows, ranges } = report;
     const partitions = new Set<number>();
     for (const { partition, afterSeq, throughSeq } of ranges) {
       const state = this.partitionStates[partition];

@@ -26,6 +26,7 @@ import {
   type Manifest,
 } from './manifest.js';
 import type { ConsistentCut, CutPosition } from './consistent-cut.js';
+import type { ConsistentCutOutcome } from './consistent-cut-coordinator.js';
 import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
 
 /**
@@ -34,7 +35,7 @@ import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } 
  */
 export interface ConsistentCutProvider {
   begin(now: number): void;
-  tick(now: number): ConsistentCut | 'waiting' | { refused: string };
+  tick(now: number): ConsistentCutOutcome;
 }
 
 export interface BackupMachineOptions {
@@ -111,13 +112,13 @@ const failuresMax = 8;
 const failingMs = 1_800_000;
 /** Number of immediate attempts, preferably on different workers, before exponential backoff starts. */
 const immediateTries = 3;
-const pauseMs = 1_000;
-const pauseMsMax = 60_000;
+const initialBackoffMs = 1_000;
+const maxBackoffMs = 60_000;
 /**
  * Time limit for a replica to back up its log through the consistent cut, in milliseconds. After that, the
  * replica is assumed to be disconnected or hung.
  */
-const finishMs = 600_000;
+const finishTimeoutMs = 600_000;
 
 /** Coordinates one full backup from the first assignment to the manifest. */
 export class BackupMachine {
@@ -163,14 +164,12 @@ export class BackupMachine {
 
   progress(): BackupProgress {
     const { id, begunAtMs } = this.options;
-    const files = this.files();
     return {
       ...{ id, phase: this.phase, reason: this.reason, begunAtMs, endedAtMs: this.endedAtMs },
       markMs: this.cut?.wallMs ?? null,
       partitions: this.partitionStates.length,
-      archived: this.partitionStates.filter(({ state }) => state === 'archived' || state === 'finished')
-        .length,
-      bytes: totalBackupBytes({ files }),
+      archived: this.count('archived') + this.count('finished'),
+      bytes: totalBackupBytes({ files: this.files() }),
     };
   }
 
@@ -195,7 +194,8 @@ export class BackupMachine {
       this.noCutReason ||= `${this.count('missing')} partitions could not be backed up.${this.lastErrorText()}`;
     if (this.cut === null && this.noCutReason === '') return this.takeCut(now);
     if (!this.finishing) return this.sendFinish(now);
-    if (now - this.finishingSince >= finishMs && this.has('archived')) return this.failLatePartitions(now);
+    if (now - this.finishingSince >= finishTimeoutMs && this.has('archived'))
+      return this.failLatePartitions(now);
     if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, cluster);
   }
 
@@ -223,15 +223,13 @@ export class BackupMachine {
     for (const { state, worker } of this.partitionStates)
       if (state !== 'waiting' && worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
     for (const [worker, partitions] of assignBackupSources(candidates, load)) {
-      for (const partition of partitions) this.setState(partition, 'asked', worker);
+      for (const part of partitions.flatMap((partition) => this.partitionStates[partition] ?? [])) {
+        part.state = 'asked';
+        part.worker = worker;
+      }
       const { run, target, directory, id } = this.options;
       this.send(worker, { type: 'archive', run, target, directory, id, partitions });
     }
-  }
-
-  private setState(partition: number, state: PartitionState['state'], worker: WorkerId | null): void {
-    const part = this.partitionStates[partition];
-    if (part !== undefined) Object.assign(part, { state, worker });
   }
 
   private send(worker: WorkerId, command: BackupCommand): void {
@@ -271,6 +269,7 @@ export class BackupMachine {
   }
 
   private failLatePartitions(now: number): void {
+    // Collect them first, because handling a failure resets the state of finished partitions.
     const late = this.partitionStates.flatMap(({ state, worker }, partition) =>
       state === 'archived' && worker !== null ? [{ partition, worker }] : [],
     );
@@ -292,10 +291,9 @@ export class BackupMachine {
   private buildManifest(wallMs: number, { record }: SourceSelectionInput): Manifest {
     const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
     const cutPositions = new Map(this.cut?.positions.map((position) => [position.partition, position]));
-    const positions = this.partitionStates.flatMap(({ position }, partition) => {
-      const found = cutPositions.get(partition) ?? position;
-      return position === null || found === null ? [] : [found];
-    });
+    const positions = this.partitionStates.flatMap(({ position }, partition) =>
+      position === null ? [] : [cutPositions.get(partition) ?? position],
+    );
     return {
       format: manifestFormat,
       ...{ release, clusterId, life, id, ...encryption },
@@ -316,16 +314,16 @@ export class BackupMachine {
    * only for those partitions that its worker has completed.
    */
   private files(): BackupFile[] {
-    const own = new Map<WorkerId, number[]>();
+    const finished = new Map<WorkerId, Set<number>>();
     this.partitionStates.forEach(({ worker, state }, partition) => {
-      if (worker !== null && state === 'finished') own.set(worker, [...(own.get(worker) ?? []), partition]);
+      if (worker !== null && state === 'finished')
+        finished.set(worker, (finished.get(worker) ?? new Set<number>()).add(partition));
     });
-    const tails = [...own].flatMap(([worker, partitions]) => {
-      const counted = new Set(partitions);
-      return (this.tails.get(worker) ?? []).map((file) => {
+    const tails = [...finished].flatMap(([worker, counted]) =>
+      (this.tails.get(worker) ?? []).map((file) => {
         return { ...file, partitions: file.partitions.filter((partition) => counted.has(partition)) };
-      });
-    });
+      }),
+    );
     const used = tails.filter(({ partitions }) => partitions.length > 0);
     return [...this.partitionStates.flatMap(({ files }) => files), ...used];
   }
@@ -398,7 +396,7 @@ export class BackupMachine {
 
   private scheduleRetry(part: PartitionState, now: number): void {
     const late = part.failures - immediateTries;
-    const waitingSince = now + (late < 0 ? 0 : Math.min(pauseMs * 2 ** late, pauseMsMax));
+    const waitingSince = now + (late < 0 ? 0 : Math.min(initialBackoffMs * 2 ** late, maxBackoffMs));
     Object.assign(part, { worker: null, files: [], position: null, isDropped: false, waitingSince });
     const isExhausted = part.failures > failuresMax && now - (part.failingSince ?? now) >= failingMs;
     part.state = isExhausted ? 'missing' : 'waiting';

@@ -71,7 +71,7 @@ export function selectTimelineScope(
   const { store, backup, at = Infinity, defaultStore } = target;
   const selected = all.filter((timeline) => matchesTimelineSelector(timeline, store));
   const matching = backup === '' ? selected : selected.filter((timeline) => hasBackup(timeline, backup));
-  if (matching.length === 0) return { kind: 'empty', refused: describeNoBackup(all, selected, target) };
+  if (matching.length === 0) return { kind: 'empty', refused: describeNoBackup(all, target) };
   const own = matching.filter(({ clusterId }) => clusterId === defaultStore);
   const useDefault =
     store === '' && own.some(({ backups, unreadable }) => backups.length + unreadable.length > 0);
@@ -86,8 +86,8 @@ export function selectTimelineScope(
       const lastMs = Math.max(0, ...periods.map(({ toMs }) => toMs));
       return `${id} (last written ${time(lastMs)})`;
     });
-    const refused = `The target has backups of ${clusters.length} clusters. Select one with --source-cluster: ${list.join(', ')}.`;
-    return { kind: 'request', refused };
+    const problem = `The target has backups of ${clusters.length} clusters.`;
+    return requestError(`${problem} Select one with --source-cluster: ${list.join(', ')}.`);
   }
   const fork = findConflictingTimelines(timelines, at).map((timeline) => {
     const { fromMs, toMs } = timelineTimeRange(timeline);
@@ -95,10 +95,7 @@ export function selectTimelineScope(
   });
   if (fork.length === 0) return { timelines };
   const problem = `${fork.length} copies of cluster ${clusters.join()} were backed up at the same time.`;
-  return {
-    kind: 'request',
-    refused: `${problem} Select a timeline with --source-cluster: ${fork.join(', ')}.`,
-  };
+  return requestError(`${problem} Select a timeline with --source-cluster: ${fork.join(', ')}.`);
 }
 
 /** Returns the IDs of the clusters that these timelines belong to, sorted. */
@@ -106,13 +103,9 @@ export function listClusterIds(timelines: readonly Timeline[]): string[] {
   return [...new Set(timelines.map(({ clusterId }) => clusterId))].filter((id) => id !== '').sort();
 }
 
-function describeNoBackup(
-  all: readonly Timeline[],
-  selected: readonly Timeline[],
-  target: RecoveryTarget,
-): string {
-  const which = `${target.backup === '' ? '' : ` ${target.backup}`}${target.store === '' ? '' : ` of ${target.store}`}`;
-  const [newest] = listReadableBackups(selected);
+function describeNoBackup(all: readonly Timeline[], { store, backup }: RecoveryTarget): string {
+  const which = `${backup === '' ? '' : ` ${backup}`}${store === '' ? '' : ` of ${store}`}`;
+  const [newest] = listReadableBackups(all.filter((timeline) => matchesTimelineSelector(timeline, store)));
   if (newest !== undefined)
     return `There is no finished backup${which}; the newest is ${newest.manifest.id}.`;
   const others = all.length === 0 ? '' : ` The target has backups of ${listClusterIds(all).join(', ')}.`;
@@ -136,19 +129,19 @@ export function matchesBackupName({ directory, manifest }: StoredBackup, name: s
  * timestamps, which clusters with the same schedule share.
  */
 function selectScopeByName(timelines: Timeline[], name: string): TimelineScope | SelectionError {
-  const [named, ...others] = listReadableBackups(timelines).filter((backup) =>
-    matchesBackupName(backup, name),
-  );
+  const isNamed = (backup: StoredBackup) => matchesBackupName(backup, name);
+  const [named, ...others] = listReadableBackups(timelines).filter(isNamed);
   if (others.length === 0 && timelines.length === 1)
     return named === undefined ? { timelines } : { timelines, named };
   const directories = timelines
     .flatMap(({ backups, unreadable }) => [
-      ...backups.filter((backup) => matchesBackupName(backup, name)),
+      ...backups.filter(isNamed),
       ...unreadable.filter(({ directory }) => directory.endsWith(name)),
     ])
     .map(({ directory }) => directory);
-  const refused = `Several backups are named ${name}. Select one with --backup: ${directories.join(', ')}.`;
-  return { kind: 'request', refused };
+  return requestError(
+    `Several backups are named ${name}. Select one with --backup: ${directories.join(', ')}.`,
+  );
 }
 
 /** Returns the readable backups of these timelines, newest first. */
@@ -184,9 +177,8 @@ export function selectRecoveryPoint(
   const { timelines, named } = scope;
   if (target.backup !== '' && named === undefined) {
     const unreadable = timelines.flatMap((timeline) => timeline.unreadable);
-    return corruptionError(
-      unreadable.find(({ directory }) => directory.endsWith(target.backup))?.reason ?? '',
-    );
+    const found = unreadable.find(({ directory }) => directory.endsWith(target.backup));
+    return corruptionError(found?.reason ?? '');
   }
   if (named !== undefined && at === Infinity) return checkSupported(backupRecoveryPoint(named));
   const backups = named === undefined ? listReadableBackups(timelines) : [named];
@@ -202,21 +194,22 @@ export function selectRecoveryPoint(
     ? `${time(at)} cannot be restored.`
     : `Nothing to restore: no backup is as old as ${time(at)}.`;
   const ranges = `Recovery points (not verified): ${formatRecoveryWindows(listRecoveryWindows(backups, logRanges), time)}`;
-  if (before === null || skipped === null) return { kind: 'request', refused: `${problem} ${ranges}` };
+  if (before === null || skipped === null) return requestError(`${problem} ${ranges}`);
   return corruptionError(`${problem} ${skipped}`);
 }
 
+const requestError = (refused: string): SelectionError => ({ kind: 'request', refused });
 const corruptionError = (refused: string): SelectionError => ({ kind: 'damage', refused });
 
 function noCompleteBackupError([newest]: readonly StoredBackup[]): SelectionError {
   const hint = newest === undefined ? '' : ` Select the partial one with --backup ${newest.manifest.id}.`;
-  return { kind: 'request', refused: `There is no complete backup.${hint}` };
+  return requestError(`There is no complete backup.${hint}`);
 }
 
 function checkSupported(point: RecoveryPointRef): RecoveryPointRef | SelectionError {
   const { manifest } = point.backup;
   const refused = checkBackupFormat(`Backup ${manifest.id}`, manifest);
-  return refused === null ? point : { kind: 'request', refused };
+  return refused === null ? point : requestError(refused);
 }
 
 /**
@@ -233,7 +226,7 @@ function findSkippedBackup(
   const afterMs = (point?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;
   const skipped = timelines
     .flatMap(({ unreadable }) => unreadable)
-    .find(({ startedAtMs: begunAtMs }) => begunAtMs === null || (begunAtMs > afterMs && begunAtMs <= atMs));
+    .find(({ startedAtMs }) => startedAtMs === null || (startedAtMs > afterMs && startedAtMs <= atMs));
   return skipped?.reason ?? null;
 }
 
@@ -246,18 +239,18 @@ function findSkippedRestorePoint(
 ): string | null {
   const reachedMs = point?.wallMs ?? -Infinity;
   if (reachedMs === atMs) return null;
-  for (const { restorePoints: marks } of timelines) {
-    const index = marks.findLastIndex(({ wallMs }) => wallMs <= atMs);
-    const [mark, next] = [marks[index], marks[index + 1]];
-    if (mark === undefined) continue;
-    if (mark.wallMs > reachedMs) {
-      const isInRange = logRanges.some((range) => range.restorePoints.some(({ name }) => name === mark.name));
+  for (const { restorePoints } of timelines) {
+    const index = restorePoints.findLastIndex(({ wallMs }) => wallMs <= atMs);
+    const [last, next] = [restorePoints[index], restorePoints[index + 1]];
+    if (last === undefined) continue;
+    if (last.wallMs > reachedMs) {
+      const isInRange = logRanges.some((range) => range.restorePoints.some(({ name }) => name === last.name));
       return isInRange
-        ? `Restore point ${mark.name} has no base backup: the backup is incomplete or missing.`
-        : `Restore point ${mark.name} is missing or corrupt.`;
+        ? `Restore point ${last.name} has no base backup: the backup is incomplete or missing.`
+        : `Restore point ${last.name} is missing or corrupt.`;
     }
-    if (next !== undefined && next.number > mark.number + 1)
-      return `The restore point after ${mark.name} is missing.`;
+    if (next !== undefined && next.number > last.number + 1)
+      return `The restore point after ${last.name} is missing.`;
   }
   return null;
 }

@@ -49,8 +49,8 @@ interface Attempt {
 }
 
 const triesMax = 20;
-const pauseFirstMs = 100;
-const pauseMaxMs = 2_000;
+const initialBackoffMs = 100;
+const maxBackoffMs = 2_000;
 
 /**
  * Takes a consistent cut: one log position per partition, all from the same moment. After a failure it
@@ -167,7 +167,7 @@ export class ConsistentCutCoordinator {
   private fail(reason: string, now: number): void {
     this.abandon();
     if (this.tries >= triesMax) this.outcome = { refused: reason };
-    this.tryAt = now + Math.min(pauseMaxMs, pauseFirstMs * 2 ** (this.tries - 1));
+    this.tryAt = now + Math.min(maxBackoffMs, initialBackoffMs * 2 ** (this.tries - 1));
   }
 
   /** Aborts the current attempt to take a consistent cut, and resumes writes if they are still paused. */
@@ -187,11 +187,9 @@ function firstPending({ pending }: Attempt): string {
 }
 
 function samePositions(one: readonly CutPosition[], other: readonly CutPosition[]): boolean {
-  return (
-    one.length === other.length &&
-    one.every(({ partition, epoch, seq }, at) => {
-      const same = other[at];
-      return same?.partition === partition && same.epoch === epoch && same.seq === seq;
-    })
-  );
+  if (one.length !== other.length) return false;
+  return one.every(({ partition, epoch, seq }, at) => {
+    const same = other[at];
+    return same?.partition === partition && same.epoch === epoch && same.seq === seq;
+  });
 }

@@ -30,6 +30,7 @@ const location = {
    */
   branch: positionCodec,
 };
+const partitions = list(partitionCodec, partitionsMax);
 const positions = list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax);
 
 /**
@@ -94,13 +95,9 @@ const following = struct({ run: identifierCodec, items: positions });
  * Reports that the worker cannot archive the listed partitions, because its logs no longer contain the
  * requested entries. Other replicas may still have them.
  */
-const short = struct({ run: identifierCodec, partitions: list(partitionCodec, partitionsMax) });
+const short = struct({ run: identifierCodec, partitions });
 /** Reports that the worker has stopped archiving the listed partitions, so that they must be reassigned. */
-const lost = struct({
-  run: identifierCodec,
-  partitions: list(partitionCodec, partitionsMax),
-  reason: ascii(512),
-});
+const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 /** Reports that a file has been stored in the target. */
 const stored = struct({
   run: identifierCodec,

@@ -54,6 +54,7 @@ export interface AddressedLogArchiveCommand {
 type RangeState = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
 
 interface Writing {
+  type: 'writing';
   restorePoint: RestorePoint;
   draft: RestorePointDraft;
   worker: WorkerId | null;
@@ -61,20 +62,25 @@ interface Writing {
   resendAt: number;
 }
 
-type Step =
-  /**
-   * Collects the files that workers archived for the previous controller. `completed` holds the workers that
-   * have reported all their files.
-   */
-  | { type: 'gathering'; requested: Set<WorkerId>; completed: Set<WorkerId>; until: number }
-  | { type: 'resting' }
-  | { type: 'taking' }
-  /**
-   * Waits until the log is archived up to `cut`. `requested` holds the workers that were asked to store their
-   * current file.
-   */
-  | { type: 'reaching'; cut: ConsistentCut; requested: Set<WorkerId>; since: number }
-  | ({ type: 'writing' } & Writing);
+/** Collects the files that workers archived for the previous controller. */
+interface Gathering {
+  type: 'gathering';
+  requested: Set<WorkerId>;
+  /** The workers that have reported all their files. */
+  completed: Set<WorkerId>;
+  until: number;
+}
+
+/** Waits until the log is archived up to `cut`. */
+interface Reaching {
+  type: 'reaching';
+  cut: ConsistentCut;
+  /** The workers that were asked to store their current file. */
+  requested: Set<WorkerId>;
+  since: number;
+}
+
+type Step = Gathering | { type: 'resting' } | { type: 'taking' } | Reaching | Writing;
 
 const retryMs = 5_000;
 /** Time after which a restore point stops waiting for a replica that is out of sync. */
@@ -210,11 +216,8 @@ export class LogArchive {
     }
   }
 
-  private gather(
-    { requested, completed, until }: Extract<Step, { type: 'gathering' }>,
-    now: number,
-    { record, workers }: SourceSelectionInput,
-  ): void {
+  private gather(step: Gathering, now: number, { record, workers }: SourceSelectionInput): void {
+    const { requested, completed, until } = step;
     for (const worker of workers.all()) {
       if (!canRunBackup(worker) || requested.has(worker.id)) continue;
       requested.add(worker.id);
@@ -252,27 +255,24 @@ export class LogArchive {
 
   private reach(
     positions: ArchivedPositionTracker,
-    { cut, requested, since }: Extract<Step, { type: 'reaching' }>,
+    step: Reaching,
     now: number,
     cluster: SourceSelectionInput,
   ): void {
+    const { cut, since } = step;
     const state = positions.checkCut(cut);
     if (state === 'passed') return this.waitUntil(now + Math.min(retryMs, this.options.everyMs));
     if (state === 'waiting') {
       const late = now - since < laggingMs ? [] : cut.positions.filter((at) => positions.isBehind(at));
       for (const { partition } of late) this.assignment.releaseIfLagging(partition, now, cluster);
-      return this.sealLaggingWorkers(positions, cut, requested);
+      return this.sealLaggingWorkers(positions, step);
     }
     const draft = positions.draft(cut);
     const written = this.buildRestorePoint(cut, draft, cluster.record);
     this.step = { type: 'writing', restorePoint: written, draft, worker: null, resendAt: now };
   }
 
-  private sealLaggingWorkers(
-    positions: ArchivedPositionTracker,
-    cut: ConsistentCut,
-    requested: Set<WorkerId>,
-  ): void {
+  private sealLaggingWorkers(positions: ArchivedPositionTracker, { cut, requested }: Reaching): void {
     const behind = new Set<WorkerId>();
     for (const position of cut.positions) {
       const worker = this.assignment.workerOf(position.partition);
@@ -303,11 +303,7 @@ export class LogArchive {
     };
   }
 
-  private write(
-    step: Extract<Step, { type: 'writing' }>,
-    now: number,
-    { workers }: SourceSelectionInput,
-  ): void {
+  private write(step: Writing, now: number, { workers }: SourceSelectionInput): void {
     if (now < step.resendAt) return;
     const staying = workers.all().filter((one) => canRunBackup(one));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
@@ -350,9 +346,8 @@ export class LogArchive {
         return;
       case 'lost':
         this.reason = report.reason;
-        return report.partitions.forEach((partition) =>
-          this.assignment.release(partition, worker, now + retryMs),
-        );
+        for (const partition of report.partitions) this.assignment.release(partition, worker, now + retryMs);
+        return;
       case 'marked':
         return this.marked(report, now);
       case 'broken':
@@ -377,9 +372,9 @@ export class LogArchive {
       this.lookupAt = now + retryMs;
       return;
     }
-    const marked = newest !== null && this.isOnTimeline(newest, cluster) ? newest : null;
-    this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...marked, number };
-    this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, marked?.partitions ?? null);
+    const latest = newest !== null && this.isOnTimeline(newest, cluster) ? newest : null;
+    this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
+    this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);
     this.step = { type: 'gathering', requested: new Set(), completed: new Set(), until: now + gatherMs };
   }
 
@@ -439,10 +434,9 @@ export class LogArchive {
   /** Handles a closed connection. Entries that the worker had not yet stored must be archived again. */
   disconnected(worker: WorkerId, now: number): void {
     this.assignment.releaseAll(worker, now);
-    if (this.step.type === 'gathering') this.step.requested.delete(worker);
+    if ('requested' in this.step) this.step.requested.delete(worker);
     if (this.lookupWorker === worker) this.lookupAt = now;
     if (this.step.type === 'writing' && this.step.worker === worker) this.step.resendAt = now;
-    if (this.step.type === 'reaching') this.step.requested.delete(worker);
   }
 
   /** Returns the commands that stop archiving on all workers involved. */

@@ -15,8 +15,6 @@ import {
 } from './metadata.js';
 import { isSafePath } from './target-layout.js';
 
-export { InvalidMetadataError } from './metadata.js';
-
 export interface BackupFile {
   /** File name, relative to the backup's directory. */
   name: string;
@@ -72,20 +70,25 @@ export interface Manifest {
 export const manifestFormat = 1;
 const partitionsMax = 65_536;
 
-export const isPartitionNumber: JsonValidator = (value) =>
+const isPartitionNumber: JsonValidator = (value) =>
   isNonNegativeInteger(value) && (value as number) < partitionsMax;
 const isOneOf =
   (...words: string[]): JsonValidator =>
   (value) =>
     words.includes(value as string);
 
-const isFile = hasFields({
-  name: (name) => typeof name === 'string' && isSafePath(name) && !name.includes('/'),
-  kind: isOneOf('partition', 'tail'),
+/** Validators of the fields that the file descriptions in manifests and in restore points have in common. */
+export const dataFileChecks: Record<string, JsonValidator> = {
   partitions: isListOf(isPartitionNumber),
   bytes: isNonNegativeInteger,
   sha256: (hash) => typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash),
   rows: isNonNegativeInteger,
+};
+
+const isFile = hasFields({
+  ...dataFileChecks,
+  name: (name) => typeof name === 'string' && isSafePath(name) && !name.includes('/'),
+  kind: isOneOf('partition', 'tail'),
   seq: isNonNegativeInteger,
 });
 
@@ -138,9 +141,7 @@ export function totalBackupBytes({ files }: Pick<Manifest, 'files'>): number {
 /** Returns the numbers of the cluster's partitions that a partial backup does not contain. */
 export function missingPartitions({ partitionCount, partitions }: Manifest): number[] {
   const present = new Set(partitions.map(({ partition }) => partition));
-  return Array.from({ length: partitionCount }, (_, partition) => partition).filter(
-    (partition) => !present.has(partition),
-  );
+  return [...Array(partitionCount).keys()].filter((partition) => !present.has(partition));
 }
 
 /** Returns the warning for a full restore of a backup that lacks partitions, or null if it has all. */

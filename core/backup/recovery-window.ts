@@ -64,10 +64,9 @@ function listBaseBackups(
   const [oldest] = restorePoints;
   // Retention prunes the start of the log, and keeps weekly and monthly backups that are older than the rest.
   const keptFromMs = oldest !== undefined && oldest.number > last.first ? oldest.wallMs : -Infinity;
-  const own = backups.filter(
-    (backup) => parentTimelineDirectory(backup.directory) === directory && cutTimeOf(backup) >= keptFromMs,
-  );
-  return own
+  return backups
+    .filter((backup) => parentTimelineDirectory(backup.directory) === directory)
+    .filter((backup) => cutTimeOf(backup) >= keptFromMs)
     .filter(({ manifest }) => manifest.mark !== null && coversRestorePoint(manifest, last))
     .sort((a, b) => cutTimeOf(b) - cutTimeOf(a));
 }
@@ -137,10 +136,8 @@ function rollForward(backup: StoredBackup, restorePoint: RestorePointFile | unde
  * Formats a recovery point as the backup's directory, followed by `@` and the name of the restore point if
  * there is one.
  */
-export function formatRecoveryPoint({
-  backup,
-  restorePoint,
-}: Pick<RecoveryPointRef, 'backup' | 'restorePoint'>): string {
+export function formatRecoveryPoint(point: Pick<RecoveryPointRef, 'backup' | 'restorePoint'>): string {
+  const { backup, restorePoint } = point;
   if (restorePoint === null) return backup.directory;
   return `${backup.directory}${restorePointSeparator}${restorePoint.name.split('/').at(-1) ?? ''}`;
 }
@@ -153,8 +150,6 @@ export function parseRecoveryPoint(text: string): { directory: string; restorePo
   const at = text.indexOf(restorePointSeparator);
   if (at < 0) return { directory: text, restorePoint: null };
   const directory = text.slice(0, at);
-  return {
-    directory,
-    restorePoint: `${logArchiveDirectory(parentTimelineDirectory(directory))}/marks/${text.slice(at + 1)}`,
-  };
+  const logDirectory = logArchiveDirectory(parentTimelineDirectory(directory));
+  return { directory, restorePoint: `${logDirectory}/marks/${text.slice(at + 1)}` };
 }

@@ -69,10 +69,9 @@ export type RestoreReport = Decoded<typeof restoreReportCodec>;
 export type RestoreState = Omit<RestoreReport, 'requestId'>;
 export type FoundBackup = NonNullable<RestoreReport['found']>;
 
-export function isSameRestoreCommand(
-  one: Omit<RestoreCommand, 'folder'>,
-  other: Omit<RestoreCommand, 'folder'>,
-): boolean {
+type RestoreWork = Omit<RestoreCommand, 'folder'>;
+
+export function isSameRestoreCommand(one: RestoreWork, other: RestoreWork): boolean {
   return one.epoch === other.epoch && one.partitions.join() === other.partitions.join();
 }
 

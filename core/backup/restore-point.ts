@@ -7,7 +7,7 @@
  * contain every entry from the start of the range up to the latest cut.
  */
 import { isRuleEnabled } from '../safety-rules.js';
-import { isPartitionNumber, type BackupFile, type Manifest } from './manifest.js';
+import { dataFileChecks, type BackupFile, type Manifest } from './manifest.js';
 import {
   encodeMetadata,
   hasFields,
@@ -70,13 +70,7 @@ export interface RestorePoint {
 
 export const restorePointFormat = 1;
 
-const isFile = hasFields({
-  name: (name) => typeof name === 'string' && isSafePath(name),
-  partitions: isListOf(isPartitionNumber),
-  bytes: isNonNegativeInteger,
-  sha256: (hash) => typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash),
-  rows: isNonNegativeInteger,
-});
+const isFile = hasFields({ ...dataFileChecks, name: (name) => typeof name === 'string' && isSafePath(name) });
 
 const checks = {
   release: isString,
@@ -139,9 +133,6 @@ export function coversRestorePoint(backup: BaseBackup, { fromEpoch, partitions }
  * Returns whether the backup is at or beyond the restore point in all of its partitions. If so, it needs no
  * file of this or an earlier restore point.
  */
-export function isCoveredByBackup(
-  { partitions }: RestorePoint,
-  backup: Pick<Manifest, 'partitions'>,
-): boolean {
+export function isCoveredByBackup({ partitions }: RestorePoint, backup: BaseBackup): boolean {
   return backup.partitions.every(({ partition, seq }) => (partitions[partition]?.[1] ?? Infinity) <= seq);
 }

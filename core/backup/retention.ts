@@ -13,18 +13,16 @@ import { isRuleEnabled } from '../safety-rules.js';
 import type { Manifest } from './manifest.js';
 import { parseRestorePointFileName } from './target-layout.js';
 
+const periods = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
+type RetentionPeriod = (typeof periods)[number];
+
 /**
  * How many backups to retain per kind of period. For example, `daily: 7` retains the latest backup of each of
  * the last seven days that have a backup.
  */
-export interface RetentionCounts {
+export interface RetentionCounts extends Record<RetentionPeriod, number> {
   /** Number of latest backups to retain, regardless of their age. */
   last: number;
-  hourly: number;
-  daily: number;
-  weekly: number;
-  monthly: number;
-  yearly: number;
 }
 
 export const emptyRetentionCounts: RetentionCounts = {
@@ -74,8 +72,6 @@ export interface ArchivedRanges {
 /** The recovery window length that disables point-in-time recovery. */
 export const disabledRecoveryWindowMs = 0;
 
-const periods: readonly RetentionPeriod[] = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'];
-
 /** Grace period before the files of an expired backup or an obsolete log range are deleted. */
 export const deletionGracePeriodMs = 48 * 3_600_000;
 
@@ -113,12 +109,10 @@ export function planRetention(
   const successful = newestFirst.filter(isSuccessful);
   const [latestSuccessful] = successful;
   if (latestSuccessful !== undefined && isRuleEnabled('latest-backup-retained')) kept.add(latestSuccessful);
-  if (logMs !== disabledRecoveryWindowMs && isRuleEnabled('base-backup-retained'))
-    for (const base of [
-      ...basesOfWindow(successful, logMs, archive),
-      ...futureBases(successful, logMs, archive),
-    ])
-      kept.add(base);
+  if (logMs !== disabledRecoveryWindowMs && isRuleEnabled('base-backup-retained')) {
+    for (const base of basesOfWindow(successful, logMs, archive)) kept.add(base);
+    for (const base of futureBases(successful, logMs, archive)) kept.add(base);
+  }
   // A partial backup is useful only until there is a newer successful one.
   const isUseful = ({ outcome, begunAtMs }: RetentionCandidate) =>
     outcome === 'partial' && begunAtMs > (latestSuccessful?.begunAtMs ?? -Infinity);
@@ -161,11 +155,8 @@ function basesOfWindow(
 ): RetentionCandidate[] {
   const startMs = archive.endMs - logMs;
   const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
-  const candidates = [
-    successful,
-    ...inWindow.map(({ baseIds }) => successful.filter(({ id }) => baseIds.has(id))),
-  ];
-  return candidates.flatMap(
+  const basesByRange = inWindow.map(({ baseIds }) => successful.filter(({ id }) => baseIds.has(id)));
+  return [successful, ...basesByRange].flatMap(
     (bases) => bases.find((base) => cutTimeOf(base) <= startMs) ?? bases.at(-1) ?? [],
   );
 }
@@ -221,9 +212,8 @@ export function planLogDeletion(files: readonly LogFile[], neededFromMs: number)
     return parsed === null ? [] : [{ ...file, number: parsed.number }];
   });
   restorePoints.sort((a, b) => a.number - b.number);
-  const firstRecent = restorePoints.findIndex(
-    ({ changedAtMs }) => changedAtMs >= neededFromMs - deletionGracePeriodMs,
-  );
+  const keptFromMs = neededFromMs - deletionGracePeriodMs;
+  const firstRecent = restorePoints.findIndex(({ changedAtMs }) => changedAtMs >= keptFromMs);
   const old = firstRecent < 0 ? restorePoints : restorePoints.slice(0, firstRecent);
   const cutoffMs = old.at(-3)?.changedAtMs;
   if (cutoffMs === undefined) return [];
@@ -264,8 +254,6 @@ export function parseRetentionCounts(text: string): RetentionCounts {
 const dayMs = 86_400_000;
 /** Offset of the Unix epoch within its week: 1 January 1970 was a Thursday, and weeks start on Monday. */
 const daysIntoFirstWeek = 3;
-
-type RetentionPeriod = 'hourly' | 'daily' | 'weekly' | 'monthly' | 'yearly';
 
 /** Returns the index of the hour, day, week, month or year that contains `timeMs`. */
 export function retentionPeriodIndex(timeMs: number, period: RetentionPeriod): number {

@@ -2,14 +2,9 @@
  * Selects the worker that reads each partition for a backup. Partitions are spread evenly over in-sync
  * followers. The primary is used only as a last resort, because load on it delays clients.
  */
+import { isCaughtUp, servingPrimaryReport } from '../control/planning/planner-input.js';
 import { isWorkerUp, type WorkerDirectory, type WorkerRecord } from '../control/workers/worker-directory.js';
-import {
-  sameIdentity,
-  type ReplicaIdentity,
-  type PartitionRecord,
-  type RingRecord,
-  type WorkerId,
-} from '../ring/ring-record.js';
+import { sameIdentity, type ReplicaIdentity, type RingRecord, type WorkerId } from '../ring/ring-record.js';
 
 /** The cluster state from which backup sources are selected. */
 export interface SourceSelectionInput {
@@ -26,20 +21,20 @@ type Candidates = readonly (readonly WorkerId[])[];
  * @param isUrgent - Accept any intact replica if no primary is serving to report which ones are in sync.
  */
 export function listSourceCandidates(
-  { record, workers }: SourceSelectionInput,
+  cluster: SourceSelectionInput,
   partition: number,
   isUrgent: boolean,
 ): Candidates {
+  const { record, workers } = cluster;
   const configuration = record.partitions[partition];
   if (configuration === undefined || configuration.epoch === 0) return [];
-  const eligible = configuration.voters.filter((voter) =>
-    canArchive(workers.get(voter.id), voter, partition),
-  );
-  const inSync = listInSyncFollowers(configuration, workers, partition);
-  if (inSync === null) return isUrgent ? [eligible.map(({ id }) => id)] : [];
-  const isInSync = (voter: ReplicaIdentity) => inSync.some((other) => sameIdentity(other, voter));
+  const { voters } = configuration;
+  const eligible = voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
+  const report = servingPrimaryReport(cluster, partition);
+  if (report === null) return isUrgent ? [eligible.map(({ id }) => id)] : [];
+  const followers = eligible.filter((voter) => isCaughtUp(report, voter));
   const primary = eligible.filter((voter) => sameIdentity(voter, configuration.primary));
-  return [eligible.filter(isInSync).map(({ id }) => id), primary.map(({ id }) => id)];
+  return [followers.map(({ id }) => id), primary.map(({ id }) => id)];
 }
 
 /** Returns whether the worker can accept backup commands. */
@@ -52,19 +47,6 @@ function canArchive(worker: WorkerRecord | undefined, voter: ReplicaIdentity, pa
   const replica = worker.replicas.get(partition);
   const isComplete = replica !== undefined && !replica.corrupt && !replica.copying;
   return isComplete && canRunBackup(worker);
-}
-
-/** Returns the followers that the primary reports as in sync, or null if no primary is serving. */
-function listInSyncFollowers(
-  { epoch, primary }: PartitionRecord,
-  workers: WorkerDirectory,
-  partition: number,
-): readonly ReplicaIdentity[] | null {
-  const worker = workers.get(primary.id);
-  if (!isWorkerUp(worker, primary) || worker?.bootCount !== primary.bootCount) return null;
-  const report = worker.replicas.get(partition);
-  if (report?.serving !== true || report.syncedEpoch !== epoch) return null;
-  return report.followers.filter(({ caughtUp }) => caughtUp);
 }
 
 /**

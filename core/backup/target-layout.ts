@@ -29,11 +29,9 @@ const partitionDigits = 3;
  * @param deploymentId - The deployment ID of the ring store, or '' if none is configured.
  */
 export function timelineDirectory(clusterId: string, incarnation: string, deploymentId: string): string {
-  const suffix =
-    deploymentId === '' || !isRuleEnabled('directory-per-incarnation')
-      ? ''
-      : `-${deploymentId.slice(0, deploymentIdLength)}`;
-  return `${toSafePathSegment(clusterId)}/${toSafePathSegment(incarnation === '' ? 'first' : incarnation)}${toSafePathSegment(suffix)}`;
+  const hasSuffix = deploymentId !== '' && isRuleEnabled('directory-per-incarnation');
+  const suffix = hasSuffix ? toSafePathSegment(`-${deploymentId.slice(0, deploymentIdLength)}`) : '';
+  return `${toSafePathSegment(clusterId)}/${toSafePathSegment(incarnation === '' ? 'first' : incarnation)}${suffix}`;
 }
 
 /** Joins a directory within a target and a name. Both '' and '.' denote the target itself. */

@@ -43,9 +43,8 @@ export function parseTarget(text: string): TargetSpec | null {
   const options = new Map(query.split('&').map((option) => parseOption(option)));
   const known = [...options.keys()].every((name) => ['', 'endpoint', 'region'].includes(name));
   if (!known || !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket)) return null;
-  return {
-    s3: { bucket, prefix, region: options.get('region') ?? '', endpoint: options.get('endpoint') ?? '' },
-  };
+  const { region = '', endpoint = '' } = Object.fromEntries(options);
+  return { s3: { bucket, prefix, region, endpoint } };
 }
 
 function parseOption(text: string): [name: string, value: string] {

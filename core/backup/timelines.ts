@@ -53,23 +53,15 @@ export function groupByTimeline({ backups, unreadable, restorePoints }: TargetCo
       (one) => one.directory === directory && one.id === id && one.clusterId === clusterId,
     );
     if (known !== undefined) return known;
-    const timeline = {
-      directory,
-      id,
-      clusterId,
-      backups: [],
-      unreadable: [],
-      restorePoints: restorePoints.get(directory) ?? [],
-    };
+    const points = restorePoints.get(directory) ?? [];
+    const timeline = { directory, id, clusterId, backups: [], unreadable: [], restorePoints: points };
     timelines.push(timeline);
     return timeline;
   };
-  for (const backup of backups)
-    add(
-      parentTimelineDirectory(backup.directory),
-      timelineIdOf(backup),
-      backup.manifest.clusterId,
-    ).backups.push(backup);
+  for (const backup of backups) {
+    const directory = parentTimelineDirectory(backup.directory);
+    add(directory, timelineIdOf(backup), backup.manifest.clusterId).backups.push(backup);
+  }
   const located = (directory: string): Timeline[] => {
     const known = timelines.filter((one) => one.directory === directory);
     if (known.length > 0) return known;
@@ -90,9 +82,9 @@ export function groupByTimeline({ backups, unreadable, restorePoints }: TargetCo
  * Returns the name of the timeline directory or, for a backup that was copied out of it, the name's prefix.
  */
 function timelineIdOf({ directory, manifest }: StoredBackup): string {
-  const isInTimeline =
-    parentTimelineDirectory(directory) !== '' && lastSegment(parentOf(directory)) === 'backups';
-  return isInTimeline ? lastSegment(parentTimelineDirectory(directory)) : toSafePathSegment(manifest.life);
+  const timeline = parentTimelineDirectory(directory);
+  const isInTimeline = timeline !== '' && lastSegment(parentOf(directory)) === 'backups';
+  return isInTimeline ? lastSegment(timeline) : toSafePathSegment(manifest.life);
 }
 
 /** Returns whether `selector`, a cluster ID or a timeline ID, may refer to the timeline. '' matches all. */
@@ -106,13 +98,11 @@ export function matchesTimelineSelector({ id, clusterId, backups }: Timeline, se
  * Returns the period in which a timeline's backups and restore points were written. Unreadable files count
  * too, by the times in their names, so that corruption cannot hide an overlap between timelines.
  */
-export function timelineTimeRange({ backups, unreadable, restorePoints }: Timeline): {
-  fromMs: number;
-  toMs: number;
-} {
+export function timelineTimeRange(timeline: Timeline): { fromMs: number; toMs: number } {
+  const { backups, unreadable, restorePoints } = timeline;
   const times = [
     ...backups.flatMap(({ manifest }) => [manifest.begunAtMs, manifest.mark?.wallMs ?? manifest.begunAtMs]),
-    ...unreadable.flatMap(({ startedAtMs: begunAtMs }) => begunAtMs ?? []),
+    ...unreadable.flatMap(({ startedAtMs }) => startedAtMs ?? []),
     ...restorePoints.map(({ wallMs }) => wallMs),
   ];
   return {

@@ -25,7 +25,9 @@ import { arePromisesChecked, isWorkerUp, WorkerDirectory } from './workers/worke
 
 export interface ControllerMachineOptions extends ConfiguredTopology {
   id: string;
+  /** ID of the deployment (installation) in which this controller runs. */
   home: string;
+  limits: Limits;
   /**
    * Returns the token that an administrator has set to confirm a data loss, or '' if none is set. See
    * `planning/unsafe-recovery.ts`.

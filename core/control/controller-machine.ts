@@ -25,11 +25,8 @@ export class ControllerMachine {
   private cutWaiters: ((outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void)[] = [];
 
   constructor(options: ControllerMachineOptions) {
-    this.components = new ControllerComponents(
-      options,
-      (effect) => this.effects.push(effect),
-      (now) => this.handleRingRead(now),
-    );
+    const emit = (effect: ControlEffect) => this.effects.push(effect);
+    this.components = new ControllerComponents(options, emit, (now) => this.handleRingRead(now));
     this.planner = new Planner(this.components);
     this.workerEvents = new WorkerEventHandler(this.components);
   }
@@ -143,26 +140,21 @@ export class ControllerMachine {
 
   controllerView(now: number): ControllerView {
     const { updater, initializer, reconfigurations, topology, stores, workers } = this.components;
-    const { record, halted, trusted } = updater;
-    const { life, branch } = stores;
-    const view = record !== null && trusted ? this.planner.view(record, now) : null;
-    const { loss } = initializer;
-    const { batches } = reconfigurations;
-    const isAbsent = updater.absent && updater.outdated === null;
+    const { record } = updater;
     return {
       now,
       topology,
       record,
-      isAbsent,
-      life,
-      branch,
-      view,
+      isAbsent: updater.absent && updater.outdated === null,
+      life: stores.life,
+      branch: stores.branch,
+      view: record !== null && updater.trusted ? this.planner.view(record, now) : null,
       workers,
-      halted,
+      halted: updater.halted,
       waitingFor: this.waitingFor,
       restoreFailure: updater.absent ? initializer.restoreFailure : undefined,
-      loss,
-      batches,
+      loss: initializer.loss,
+      batches: reconfigurations.batches,
     };
   }
 }

@@ -36,11 +36,8 @@ export class PolicyPublisher {
    * Returns whether the access policy should be sent to a worker now. A worker receives it once after every
    * start, even if it already has this version, so that it knows that its copy is current.
    */
-  private isDue(
-    { liveness, runId, access, accessSentAt }: WorkerRecord,
-    { version }: SerializedPolicy,
-    now: number,
-  ) {
+  private isDue(worker: WorkerRecord, { version }: SerializedPolicy, now: number): boolean {
+    const { liveness, runId, access, accessSentAt } = worker;
     if (liveness === 'dead' || runId === '') return false;
     if (accessSentAt === -Infinity) return true;
     return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatIntervalMs;

@@ -121,5 +121,5 @@ export class WorkerRequests {
 }
 
 function canRelay(other: WorkerRecord, worker: WorkerId): boolean {
-  return other.id !== worker && other.connected && other.peers.get(worker)?.connected === true;
+  return other.id !== worker && other.connected && other.peers.get(worker) === true;
 }

@@ -85,7 +85,6 @@ export class HashRing {
  * thousand workers, computing every complete order would dominate the planning time.
  */
 export class WorkerPreference {
-  readonly #first: (length: number) => number[];
   #known: number[] = [];
   #requested = 0;
 
@@ -94,9 +93,7 @@ export class WorkerPreference {
    *
    * @param first - Returns the first `length` workers of the order, or all if there are fewer.
    */
-  constructor(first: (length: number) => number[]) {
-    this.#first = first;
-  }
+  constructor(private readonly first: (length: number) => number[]) {}
 
   /** Returns the worker at this zero-based position, or undefined beyond the end. */
   at(index: number): number | undefined {
@@ -105,7 +102,7 @@ export class WorkerPreference {
       if (this.#known.length < this.#requested) return undefined;
       while (this.#requested <= index)
         this.#requested = Math.max(firstLength, this.#requested * lengthGrowth);
-      this.#known = this.#first(this.#requested);
+      this.#known = this.first(this.#requested);
     }
     return this.#known[index];
   }

@@ -51,9 +51,9 @@ export function hashTagOf(key: Uint8Array): string | null {
 }
 
 /** Returns whether a key or prefix has a complete hash tag, which fixes the partition whatever follows it. */
-export function hasHashTag(beginning: Uint8Array): boolean {
-  const opening = indexOf(beginning, openingBrace, 0);
-  return opening !== -1 && indexOf(beginning, closingBrace, opening + 1) > opening + 1;
+export function hasHashTag(keyOrPrefix: Uint8Array): boolean {
+  const opening = indexOf(keyOrPrefix, openingBrace, 0);
+  return opening !== -1 && indexOf(keyOrPrefix, closingBrace, opening + 1) > opening + 1;
 }
 
 /**

@@ -98,10 +98,7 @@ export function maxReplicasPerWorker(
   if (zoneSizes.length < voterCount) return baseBound;
   const capacityAt = (load: number) =>
     zoneSizes.reduce((sum, size) => sum + Math.min(size * load, partitionCount), 0);
-  const most = Math.max(
-    baseBound,
-    Math.min(partitionCount, Math.ceil((zonesBoundTenths * total) / (10 * workers))),
-  );
+  const most = Math.min(partitionCount, Math.ceil((zonesBoundTenths * total) / (10 * workers)));
   let bound = baseBound;
   while (bound < most && capacityAt(bound) < total) bound += 1;
   return bound;
@@ -139,7 +136,7 @@ class PlacementPlan {
 
     const indexes = new Map(this.#ids.map((id, index) => [id, index]));
     assert(indexes.size === members.length, 'member IDs must be distinct');
-    const partitions = Array.from({ length: request.partitionCount }, (_, partition) => partition);
+    const partitions = [...Array(request.partitionCount).keys()];
     this.#currentVoters = partitions.map((partition) =>
       [...new Set(request.current?.[partition])].map((id) => indexes.get(id) ?? noWorker),
     );

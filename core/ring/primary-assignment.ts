@@ -17,22 +17,16 @@ export interface PrimaryLimits {
 }
 
 export class PrimaryAssignment {
-  /** The primary of each partition, or {@link noWorker} until one is chosen. */
-  readonly primaries: number[];
-  readonly #voters: readonly (readonly number[])[];
-  readonly #limits: PrimaryLimits;
   readonly #loads: number[];
   readonly #heldBy: number[][];
 
   constructor(
-    voters: readonly (readonly number[])[],
-    primaries: number[],
+    private readonly voters: readonly (readonly number[])[],
+    /** The primary of each partition, or {@link noWorker} until one is chosen. */
+    readonly primaries: number[],
     workerCount: number,
-    limits: PrimaryLimits,
+    private readonly limits: PrimaryLimits,
   ) {
-    this.primaries = primaries;
-    this.#voters = voters;
-    this.#limits = limits;
     this.#loads = new Array<number>(workerCount).fill(0);
     this.#heldBy = Array.from({ length: workerCount }, () => []);
     voters.forEach((workers, partition) => {
@@ -58,11 +52,11 @@ export class PrimaryAssignment {
   /** Moves primaries away from workers above `loadMax`, then to workers below `loadMin`. */
   even(): void {
     this.#loads.forEach((_, worker) => {
-      while (this.load(worker) > this.#limits.loadMax) this.#shed(worker);
+      while (this.load(worker) > this.limits.loadMax) this.#shed(worker);
     });
     this.#loads.forEach((load, worker) => {
-      if (load >= this.#limits.loadMin) return;
-      while (this.load(worker) < this.#limits.loadTarget && this.#take(worker));
+      if (load >= this.limits.loadMin) return;
+      while (this.load(worker) < this.limits.loadTarget && this.#take(worker));
     });
   }
 
@@ -71,25 +65,19 @@ export class PrimaryAssignment {
   }
 
   #hasCapacity(worker: number): boolean {
-    return this.load(worker) < this.#limits.loadMax;
+    return this.load(worker) < this.limits.loadMax;
   }
 
   #shed(worker: number): void {
-    const shed = this.#movePath(
-      worker,
-      (holder) =>
-        this.#partitionsLedBy(holder).flatMap((partition) => this.#toOtherVoters(partition, holder)),
-      (other) => this.#hasCapacity(other),
-    );
+    const changesFrom = (from: number) =>
+      this.#partitionsLedBy(from).flatMap((partition) => this.#toOtherVoters(partition, from));
+    const shed = this.#movePath(worker, changesFrom, (other) => this.#hasCapacity(other));
     assert(shed, 'the replica placement must allow balancing the primaries', { worker });
   }
 
   #take(worker: number): boolean {
-    return this.#movePath(
-      worker,
-      (taker) => this.#partitionsFollowedBy(taker),
-      (other) => this.load(other) > this.#limits.loadTarget,
-    );
+    const hasSurplus = (other: number) => this.load(other) > this.limits.loadTarget;
+    return this.#movePath(worker, (taker) => this.#partitionsFollowedBy(taker), hasSurplus);
   }
 
   /**
@@ -148,7 +136,7 @@ export class PrimaryAssignment {
   }
 
   #votersOf(partition: number): readonly number[] {
-    const voters = this.#voters[partition];
+    const voters = this.voters[partition];
     assert(voters !== undefined, 'unknown partition');
     return voters;
   }

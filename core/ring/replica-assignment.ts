@@ -50,40 +50,28 @@ interface Search {
 const notReached = -2;
 
 export class ReplicaAssignment {
-  /** The replica slots of each partition: one entry per replica, holding a worker or {@link noWorker}. */
-  readonly slots: number[][];
   readonly #held: Set<number>[];
-  readonly #zones: readonly number[];
-  readonly #limits: AssignmentLimits;
-  /** The hash ring's preference order of workers for each partition. */
-  readonly #preference: readonly WorkerPreference[];
   /**
    * For each worker, 1 if a `strict` search found no chain of moves from it to a worker with capacity. The
    * result stays valid until a worker's load decreases.
    */
   readonly #exhausted: Uint8Array;
-  #changeCount = 0;
+  /** Number of replica moves so far, counting every move of a chain. */
+  changeCount = 0;
 
   constructor(
-    slots: number[][],
-    zones: readonly number[],
-    preference: readonly WorkerPreference[],
-    limits: AssignmentLimits,
+    /** The replica slots of each partition: one entry per replica, holding a worker or {@link noWorker}. */
+    readonly slots: number[][],
+    private readonly zones: readonly number[],
+    /** The hash ring's preference order of workers for each partition. */
+    private readonly preferences: readonly WorkerPreference[],
+    private readonly limits: AssignmentLimits,
   ) {
-    this.slots = slots;
-    this.#zones = zones;
-    this.#preference = preference;
-    this.#limits = limits;
     this.#held = zones.map(() => new Set<number>());
     this.#exhausted = new Uint8Array(zones.length);
     slots.forEach((workers, partition) => {
       for (const worker of workers) if (worker !== noWorker) this.#heldBy(worker).add(partition);
     });
-  }
-
-  /** Number of replica moves so far, counting every move of a chain. */
-  get changeCount(): number {
-    return this.#changeCount;
   }
 
   load(worker: number): number {
@@ -100,10 +88,10 @@ export class ReplicaAssignment {
    * `leaving`.
    */
   inZoneOf(worker: number, partition: number, leaving: number): number {
-    const zone = this.#zones[worker];
+    const zone = this.zones[worker];
     let count = 0;
     for (const other of this.#slotsOf(partition)) {
-      if (other !== noWorker && other !== leaving && this.#zones[other] === zone) count += 1;
+      if (other !== noWorker && other !== leaving && this.zones[other] === zone) count += 1;
     }
     return count;
   }
@@ -114,7 +102,7 @@ export class ReplicaAssignment {
    */
   mayHold(worker: number, partition: number, leaving: number): boolean {
     if (this.#slotsOf(partition).includes(worker)) return false;
-    return this.inZoneOf(worker, partition, leaving) < this.#limits.replicasPerZone;
+    return this.inZoneOf(worker, partition, leaving) < this.limits.replicasPerZone;
   }
 
   /**
@@ -128,7 +116,7 @@ export class ReplicaAssignment {
     workers[slot] = to;
     if (from !== noWorker) this.#heldBy(from).delete(partition);
     this.#heldBy(to).add(partition);
-    this.#changeCount += 1;
+    this.changeCount += 1;
   }
 
   /**
@@ -163,10 +151,7 @@ export class ReplicaAssignment {
   place(partition: number, leaving: number): void {
     if (this.placeStrictly(partition, leaving)) return;
     const direct = this.#findWorkerIgnoringZones(partition, leaving);
-    if (direct !== undefined) {
-      this.replace(partition, leaving, direct);
-      return;
-    }
+    if (direct !== undefined) return this.replace(partition, leaving, direct);
     const placed =
       this.#placeByChain(partition, leaving, 'first-free') || this.#placeByChain(partition, leaving, 'free');
     assert(placed, 'the load limit must allow placing every replica', { partition });
@@ -178,8 +163,8 @@ export class ReplicaAssignment {
     const order = this.#preferenceOf(partition);
     for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
       const load = this.load(worker);
-      if (load >= this.#limits.loadMax || !this.mayHold(worker, partition, leaving)) continue;
-      if (load < this.#limits.loadTarget) return worker;
+      if (load >= this.limits.loadMax || !this.mayHold(worker, partition, leaving)) continue;
+      if (load < this.limits.loadTarget) return worker;
       fallback ??= worker;
     }
     return fallback;
@@ -194,8 +179,8 @@ export class ReplicaAssignment {
     let bestRank = Infinity;
     const order = this.#preferenceOf(partition);
     for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
-      if (this.load(worker) >= this.#limits.loadMax || this.#slotsOf(partition).includes(worker)) continue;
-      const aboveTarget = this.load(worker) >= this.#limits.loadTarget ? 0.5 : 0;
+      if (this.load(worker) >= this.limits.loadMax || this.#slotsOf(partition).includes(worker)) continue;
+      const aboveTarget = this.load(worker) >= this.limits.loadTarget ? 0.5 : 0;
       const rank = this.inZoneOf(worker, partition, leaving) + aboveTarget;
       if (rank < bestRank) [best, bestRank] = [worker, rank];
     }
@@ -204,8 +189,8 @@ export class ReplicaAssignment {
 
   #placeByChain(partition: number, leaving: number, rule: ZoneRule): boolean {
     const search: Search = {
-      from: new Int32Array(this.#zones.length).fill(notReached),
-      partition: new Int32Array(this.#zones.length),
+      from: new Int32Array(this.zones.length).fill(notReached),
+      partition: new Int32Array(this.zones.length),
     };
     const queue: number[] = [];
     const order = this.#preferenceOf(partition);
@@ -247,7 +232,7 @@ export class ReplicaAssignment {
         if (strict && this.#exhausted[next] === 1) continue;
         search.from[next] = worker;
         search.partition[next] = partition;
-        if (this.load(next) < this.#limits.loadMax) return next;
+        if (this.load(next) < this.limits.loadMax) return next;
         queue.push(next);
       }
     }
@@ -299,7 +284,7 @@ export class ReplicaAssignment {
   }
 
   #preferenceOf(partition: number): WorkerPreference {
-    const order = this.#preference[partition];
+    const order = this.preferences[partition];
     assert(order !== undefined, 'unknown partition');
     return order;
   }

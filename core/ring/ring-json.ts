@@ -86,17 +86,13 @@ export function parseRingJson(document: unknown): RingRecord {
 
 /** Returns the data format. It is checked first, because other formats may have different fields. */
 function dataFormatOf(document: unknown): number {
-  require(typeof document === 'object' &&
-    document !== null &&
-    !Array.isArray(document), 'ring is not an object');
-  const version = (document as { formatVersion?: unknown }).formatVersion;
-  require(typeof version === 'number' &&
-    Number.isSafeInteger(version) &&
-    version > 0, 'formatVersion is not a positive integer');
+  require(isObject(document), 'ring is not an object');
+  const version = document.formatVersion;
+  require(isInteger(version) && version > 0, 'formatVersion is not a positive integer');
   const format = version - documentFormatOffset;
   if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the persisted ring'));
-  require(format <=
-    latestFormat(), `a newer release wrote it, in format ${version}: start that release again`);
+  const isSupported = format <= latestFormat();
+  require(isSupported, `a newer release wrote it, in format ${version}: start that release again`);
   return format;
 }
 
@@ -104,14 +100,19 @@ function require(condition: boolean, problem: string): asserts condition {
   if (!condition) throw new RingJsonError(problem);
 }
 
+const isInteger = (value: unknown): value is number => Number.isSafeInteger(value);
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
 function parseFields(value: unknown, path: string, names: readonly string[]): Record<string, unknown> {
-  require(typeof value === 'object' && value !== null && !Array.isArray(value), `${path} is not an object`);
-  const fields = value as Record<string, unknown>;
-  for (const name of names) require(Object.hasOwn(fields, name), `${path} has no field ${name}`);
+  require(isObject(value), `${path} is not an object`);
+  for (const name of names) require(Object.hasOwn(value, name), `${path} has no field ${name}`);
   // Reject unknown fields, because they would be lost when this process writes the ring again.
-  for (const name of Object.keys(fields))
+  for (const name of Object.keys(value))
     require(names.includes(name), `${path} has an unknown field ${name}`);
-  return fields;
+  return value;
 }
 
 function parseList<T>(
@@ -125,17 +126,13 @@ function parseList<T>(
 }
 
 function parseInteger(value: unknown, path: string, max = Number.MAX_SAFE_INTEGER): number {
-  require(typeof value === 'number' &&
-    Number.isSafeInteger(value) &&
-    value >= 0 &&
-    value <= max, `${path} is not an integer from 0 to ${max}`);
+  require(isInteger(value) && value >= 0 && value <= max, `${path} is not an integer from 0 to ${max}`);
   return value;
 }
 
 function printable(value: unknown, path: string, lengthMax: number): string {
-  require(typeof value === 'string' &&
-    value.length <= lengthMax &&
-    /^[ -~]*$/.test(value), `${path} is not printable ASCII of at most ${lengthMax} characters`);
+  const isPrintable = typeof value === 'string' && value.length <= lengthMax && /^[ -~]*$/.test(value);
+  require(isPrintable, `${path} is not printable ASCII of at most ${lengthMax} characters`);
   return value;
 }
 
@@ -154,15 +151,13 @@ function workerId(value: unknown, path: string): WorkerId {
 }
 
 function parseMembers(value: unknown): Record<WorkerId, Member> {
-  require(typeof value === 'object' && value !== null && !Array.isArray(value), 'members is not an object');
+  require(isObject(value), 'members is not an object');
   const entries = Object.entries(value);
   require(entries.length <= membersMax, `members has more than ${membersMax} entries`);
-  return Object.fromEntries(
-    entries.map(([id, member]) => [
-      workerId(id, 'a member ID'),
-      parseMember(member, `members.${id.slice(0, 128)}`),
-    ]),
-  );
+  const members: Record<WorkerId, Member> = {};
+  for (const [id, member] of entries)
+    members[workerId(id, 'a member ID')] = parseMember(member, `members.${id.slice(0, 128)}`);
+  return members;
 }
 
 function parseMember(value: unknown, path: string): Member {
@@ -180,10 +175,7 @@ function parseMember(value: unknown, path: string): Member {
 
 function parseIdentity(value: unknown, path: string): ReplicaIdentity {
   const fields = parseFields(value, path, ['id', 'storeId']);
-  return {
-    id: workerId(fields.id, `${path}.id`),
-    storeId: identifier(fields.storeId, `${path}.storeId`),
-  };
+  return { id: workerId(fields.id, `${path}.id`), storeId: identifier(fields.storeId, `${path}.storeId`) };
 }
 
 function parsePrimary(value: unknown, path: string): PrimaryIdentity {

@@ -27,6 +27,18 @@ export interface BackupSnapshot {
   recoveryWindow: { fromMs: number; toMs: number } | null;
 }
 
+/** The number of partitions in each state. */
+export interface PartitionStateCounts {
+  total: number;
+  fullyReplicated: number;
+  underReplicated: number;
+  /** Unavailable partitions: too few of their workers are up, or no replica is eligible as primary. */
+  withoutQuorum: number;
+  /** Number of partitions with fewer than three replicas, regardless of the configured replication factor. */
+  lowReplicationFactor: number;
+  moving: number;
+}
+
 /** The part of a status snapshot that describes the cluster as a whole. */
 export interface ClusterSummary {
   condition: ClusterHealth;
@@ -42,14 +54,7 @@ export interface ClusterSummary {
   /** The controller's current activity. `waitingFor` is what it is waiting for, or null. */
   message: string;
   waitingFor: string | null;
-  counts: {
-    total: number;
-    fullyReplicated: number;
-    underReplicated: number;
-    withoutQuorum: number;
-    lowReplicationFactor: number;
-    moving: number;
-  };
+  counts: PartitionStateCounts;
   /** Estimated time until all partitions are fully replicated, in milliseconds, or null if unknown. */
   remainingMs: number | null;
   /** Time without heartbeats after which a worker is suspected, in milliseconds. */
@@ -70,7 +75,8 @@ export interface RestartSafetySnapshot {
   reason: string;
 }
 
-export interface WorkerSnapshot {
+/** The description of a worker that the cluster status and the status page have in common. */
+export interface WorkerOverview {
   id: WorkerId;
   url: string;
   zone: string;
@@ -79,10 +85,13 @@ export interface WorkerSnapshot {
   primaries: number;
   replicas: number;
   learners: number;
+  diskFull: boolean;
+}
+
+export interface WorkerSnapshot extends WorkerOverview {
   /** Number of the worker's replicas that lag behind their primaries. `lagEntries` is the largest lag. */
   behind: number;
   lagEntries: number;
-  diskFull: boolean;
   /** Size of the worker's data files (`used`) and free space on its disk, in bytes. Null if unknown. */
   disk: { used: number; free: number } | null;
   /** Recent rate of acknowledged writes, or null if unknown. */

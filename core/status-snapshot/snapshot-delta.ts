@@ -73,10 +73,8 @@ function changedPartitions(before: string[], after: string[]): SnapshotDelta['pa
 
 function appliedPartitions(before: string[], change: SnapshotDelta['partitions']): string[] {
   if (change === undefined) return before;
-  return Array.from(
-    { length: change.count },
-    (_, partition) => change.changed[partition] ?? before[partition] ?? '',
-  );
+  const { count, changed } = change;
+  return Array.from({ length: count }, (_, partition) => changed[partition] ?? before[partition] ?? '');
 }
 
 function changedLatency(before: ClusterSnapshot, after: ClusterSnapshot): SnapshotDelta['latency'] | null {

@@ -37,25 +37,18 @@ export class DesiredPlacement {
     const members: PlacementMember[] = [];
     for (const worker of workers.all()) {
       if (!canRead(record, worker)) continue;
-      const named = worker.expected !== null && this.isUnreportedVoter(record, worker, now);
-      if (named || canHostReplicas(worker, this.replacementDelayMs, now)) {
+      const isUnreported = worker.expected !== null && this.isUnreportedVoter(record, worker, now);
+      if (isUnreported || canHostReplicas(worker, this.replacementDelayMs, now))
         members.push({ id: worker.id, zone: worker.expected?.zone ?? '' });
-      }
     }
     members.sort((a, b) => (a.id < b.id ? -1 : 1));
     const { partitionCount, replicationFactor } = record;
     const key = JSON.stringify([members, partitionCount, replicationFactor, changesByOthers]);
     if (key === this.key) return this.placement;
     this.key = key;
-    this.placement =
-      members.length === 0
-        ? null
-        : planPlacement({
-            members,
-            partitionCount,
-            replicationFactor,
-            current: record.partitions.map(currentVoters),
-          });
+    const current = record.partitions.map(currentVoters);
+    const request = { members, partitionCount, replicationFactor, current };
+    this.placement = members.length === 0 ? null : planPlacement(request);
     return this.placement;
   }
 

@@ -74,8 +74,9 @@ export function planFailovers(view: PlannerInput, state: FailoverState): Failove
 interface Cause {
   reason: string;
   /** Whether to avoid choosing the current primary again if another replica can lead. */
-  leaveOut: boolean;
-  keepPrimary: boolean;
+  avoidPrimary?: boolean;
+  /** Whether to prefer the current primary among equally up-to-date replicas. */
+  keepPrimary?: boolean;
 }
 
 function failoverCause(
@@ -84,56 +85,35 @@ function failoverCause(
   record: PartitionRecord,
   state: FailoverState,
 ): Cause | null {
-  if (record.epoch === 0)
-    return { reason: 'it has no configuration yet', leaveOut: false, keepPrimary: false };
-  const primary = view.workers.get(record.primary.id);
-  if (primary === undefined || primary.liveness === 'dead') {
-    return { reason: `its primary ${record.primary.id} is unreachable`, leaveOut: false, keepPrimary: false };
-  }
-  if (primary.storeId !== '' && primary.storeId !== record.primary.storeId) {
-    return {
-      reason: `its primary ${primary.id} has a different local store`,
-      leaveOut: false,
-      keepPrimary: false,
-    };
-  }
-  if (primary.storeId !== '' && primary.bootCount !== record.primary.bootCount) {
-    return { reason: `its primary ${primary.id} restarted`, leaveOut: false, keepPrimary: true };
-  }
-  if (record.attempt > record.epoch || isPromisedHigher(view, partition, record)) {
-    return { reason: 'an earlier reconfiguration did not complete', leaveOut: false, keepPrimary: true };
-  }
-  if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs) {
-    return {
-      reason: `its primary ${primary.id} cannot reach a quorum`,
-      leaveOut: true,
-      keepPrimary: false,
-    };
-  }
-  return idleCause(view, partition, record, state);
+  if (record.epoch === 0) return { reason: 'it has no configuration yet' };
+  const { id, storeId, bootCount } = record.primary;
+  const primary = view.workers.get(id);
+  if (primary === undefined || primary.liveness === 'dead')
+    return { reason: `its primary ${id} is unreachable` };
+  if (primary.storeId !== '' && primary.storeId !== storeId)
+    return { reason: `its primary ${id} has a different local store` };
+  if (primary.storeId !== '' && primary.bootCount !== bootCount)
+    return { reason: `its primary ${id} restarted`, keepPrimary: true };
+  if (hasUnfinishedReconfiguration(view, partition, record))
+    return { reason: 'an earlier reconfiguration did not complete', keepPrimary: true };
+  if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs)
+    return { reason: `its primary ${id} cannot reach a quorum`, avoidPrimary: true };
+
+  // Detect a primary that is up and has the current ring, but can no longer lead in its epoch.
+  if (primary.liveness !== 'alive' || !primary.complete) return null;
+  if (primary.ringVersion < state.publishedVersion || primary.replicas.get(partition)?.serving === true)
+    return null;
+  if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatIntervalMs) return null;
+  return { reason: `its primary ${id} is not serving`, keepPrimary: !primary.diskFull };
 }
 
-/** Detects a primary that is up and has the current ring, but can no longer lead in its epoch. */
-function idleCause(
+/** Returns whether a later epoch than the partition's was allocated, or was promised by a live voter. */
+function hasUnfinishedReconfiguration(
   view: PlannerInput,
   partition: number,
   record: PartitionRecord,
-  state: FailoverState,
-): Cause | null {
-  const primary = view.workers.get(record.primary.id);
-  if (primary?.liveness !== 'alive' || !primary.complete) return null;
-  if (primary.ringVersion < state.publishedVersion || primary.replicas.get(partition)?.serving === true) {
-    return null;
-  }
-  if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatIntervalMs) return null;
-  return {
-    reason: `its primary ${primary.id} is not serving`,
-    leaveOut: false,
-    keepPrimary: !primary.diskFull,
-  };
-}
-
-function isPromisedHigher(view: PlannerInput, partition: number, record: PartitionRecord): boolean {
+): boolean {
+  if (record.attempt > record.epoch) return true;
   return record.voters.some((voter) => {
     const worker = view.workers.get(voter.id);
     if (worker === undefined || !isWorkerUp(worker, voter)) return false;
@@ -151,7 +131,7 @@ function isForeignAttemptPending(
   record: PartitionRecord,
   state: FailoverState,
 ): boolean {
-  const unfinished = record.attempt > record.epoch || isPromisedHigher(view, partition, record);
+  const unfinished = hasUnfinishedReconfiguration(view, partition, record);
   if (!unfinished || state.isOwnAttempt(partition, record.attempt)) return false;
   return view.lastsMs(`attempt ${partition} ${record.attempt}`) < state.graceMs;
 }
@@ -191,9 +171,9 @@ function failoverTask(
     if (initialMembers === null) return null;
   }
   const excluded = new Set(state.excluded(partition));
-  if (cause.leaveOut) excluded.add(record.primary.id);
+  if (cause.avoidPrimary === true) excluded.add(record.primary.id);
   const ordered = rankLeaderCandidates(view, partition, initialMembers ?? record.voters, loads);
-  const keep = cause.keepPrimary && !isReplicaCorrupt(view, partition, record.primary.id);
+  const keep = cause.keepPrimary === true && !isReplicaCorrupt(view, partition, record.primary.id);
   const preferred = keep ? [record.primary.id, ...ordered] : ordered;
   const kind = record.epoch === 0 ? 'first' : 'failover';
   const { reason, replacement } = cause;

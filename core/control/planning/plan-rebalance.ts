@@ -15,6 +15,7 @@ import {
   isReplicaCorrupt,
   isPartitionHealthy,
   isCaughtUp,
+  liveVoters,
   rankLeaderCandidates,
   countPrimariesPerWorker,
   servingPrimaryReport,
@@ -22,7 +23,7 @@ import {
   type PlannerInput,
 } from './planner-input.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { isEligibleForRole, isWorkerUp } from '../workers/worker-directory.js';
+import { isEligibleForRole } from '../workers/worker-directory.js';
 
 /**
  * Maximum number of concurrent primary handovers. Each handover pauses the writes of its partition, so the
@@ -93,10 +94,10 @@ function handoverReason(view: PlannerInput, partition: number, record: Partition
 }
 
 /** Returns whether the primary's disk is full while a quorum of other voters has space to accept writes. */
-function isOnlyPrimaryFull(view: PlannerInput, { primary, voters }: PartitionRecord): boolean {
-  const worker = view.workers.get(primary.id);
+function isOnlyPrimaryFull(view: PlannerInput, record: PartitionRecord): boolean {
+  const worker = view.workers.get(record.primary.id);
   if (worker?.diskFull !== true || view.now - worker.diskFullSince < diskFullMs) return false;
-  return countVotersWithSpace(view, voters) >= commitQuorum(voters.length);
+  return hasQuorumWithSpace(view, record);
 }
 
 /**
@@ -108,11 +109,9 @@ function isNewlyFull(view: PlannerInput, id: WorkerId): boolean {
   return worker?.diskFull === true && view.now - worker.diskFullSince < diskFullBalanceDelayMs;
 }
 
-function countVotersWithSpace(view: PlannerInput, voters: readonly ReplicaIdentity[]): number {
-  return voters.filter((voter) => {
-    const worker = view.workers.get(voter.id);
-    return isWorkerUp(worker, voter) && worker?.diskFull === false;
-  }).length;
+function hasQuorumWithSpace(view: PlannerInput, record: PartitionRecord): boolean {
+  const withSpace = liveVoters(view, record).filter(({ id }) => view.workers.get(id)?.diskFull === false);
+  return withSpace.length >= commitQuorum(record.voters.length);
 }
 
 function bestTarget(
@@ -123,10 +122,9 @@ function bestTarget(
   loads: ReadonlyMap<WorkerId, number>,
 ): ReplicaIdentity | null {
   const desired = view.desired?.[partition]?.voters ?? [];
-  const caughtUp = record.voters.filter(
+  const caughtUp = liveVoters(view, record).filter(
     (voter) =>
       voter.id !== record.primary.id &&
-      isWorkerUp(view.workers.get(voter.id), voter) &&
       isEligibleForRole(view.workers.get(voter.id)) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
       isCaughtUp(report, voter),
@@ -146,7 +144,7 @@ function balanceTarget(
   if (desired === undefined || desired.primary === record.primary.id) return null;
   if (record.learners.length > 0 || !isPartitionHealthy(view, partition)) return null;
   if (record.voters.some(({ id }) => isNewlyFull(view, id))) return null;
-  if (countVotersWithSpace(view, record.voters) < commitQuorum(record.voters.length)) return null;
+  if (!hasQuorumWithSpace(view, record)) return null;
   const target = record.voters.find((voter) => voter.id === desired.primary);
   return target !== undefined && isEligibleForRole(view.workers.get(target.id)) ? target : null;
 }

@@ -55,9 +55,8 @@ export function planReplacements(
     if (need !== null && !isInBackoff(partition)) pendingChanges.push({ partition, record, need });
   });
   // Partitions that have lost a voter come first.
-  for (const { partition, record, need } of pendingChanges.sort(
-    (a, b) => urgency(a.need) - urgency(b.need),
-  )) {
+  pendingChanges.sort((a, b) => Number(b.need.lost) - Number(a.need.lost));
+  for (const { partition, record, need } of pendingChanges) {
     if (need.joining === null) {
       plan.tasks.push(replacementTask(view, partition, record, need));
     } else if (transfers < view.limits.maxConcurrentTransfers) {
@@ -73,10 +72,6 @@ interface VoterChange {
   lost: boolean;
   leaving: ReplicaIdentity | null;
   joining: ReplicaIdentity | null;
-}
-
-function urgency(need: VoterChange): number {
-  return need.lost ? 0 : 1;
 }
 
 /**
@@ -173,14 +168,8 @@ function joiningWorker(
   for (const id of ordered) {
     const worker = view.workers.get(id);
     // Only verified stores may join: once listed in the ring, any store is treated as part of this cluster.
-    if (
-      worker === undefined ||
-      worker.storeId === '' ||
-      !isWorkerStable(worker) ||
-      !isLocalStoreVerified(worker)
-    )
-      continue;
-    if (worker.retirement !== '') continue;
+    if (worker === undefined || worker.storeId === '' || !isLocalStoreVerified(worker)) continue;
+    if (!isWorkerStable(worker) || worker.retirement !== '') continue;
     const joining = { id, storeId: worker.storeId };
     if (!hasIdentity(record.voters, joining)) return joining;
   }
@@ -195,7 +184,8 @@ function planLearners(
 ): void {
   const report = servingPrimaryReport(view, partition);
   // Without a quorum, the change would not pause writes. Wait if a new controller merely lacks heartbeats.
-  if (!hasQuorum(view, record) && hasNotReported(view, record)) return;
+  const lacksHeartbeats = record.voters.some(({ id }) => view.workers.get(id)?.liveness === 'unknown');
+  if (!hasQuorum(view, record) && lacksHeartbeats) return;
   for (const learner of record.learners) {
     const dropReason = learnerDropReason(view, partition, record, learner);
     if (dropReason !== '') {
@@ -203,10 +193,8 @@ function planLearners(
       return;
     }
     if (report === null || !isCaughtUp(report, learner)) continue;
-    const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
-    plan.tasks.push(
-      replacementTask(view, partition, record, { reason, lost: false, leaving, joining: learner }),
-    );
+    const need = { ...selectReplacedVoter(view, partition, record, learner), lost: false, joining: learner };
+    plan.tasks.push(replacementTask(view, partition, record, need));
     return;
   }
 }
@@ -225,10 +213,6 @@ function selectReplacedVoter(
   if (record.voters.length < view.record.replicationFactor)
     return { leaving: null, reason: 'too few voters' };
   return { leaving: leavingVoter(view, record, desired), reason: 'placement' };
-}
-
-function hasNotReported(view: PlannerInput, record: PartitionRecord): boolean {
-  return record.voters.some((voter) => view.workers.get(voter.id)?.liveness === 'unknown');
 }
 
 function learnerDropReason(

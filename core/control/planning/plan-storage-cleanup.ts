@@ -17,9 +17,11 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import { servingPrimaryReport, type PlannerInput } from './planner-input.js';
 import { isWorkerUp, isLocalStoreVerified, type WorkerRecord } from '../workers/worker-directory.js';
 
+type CleanupRequest = ControlRequestOf<'remove' | 'compared' | 'quarantine' | 'deleteQuarantined'>;
+
 export interface StorageCleanupCommand {
   worker: WorkerId;
-  request: ControlRequestOf<'remove' | 'compared' | 'quarantine' | 'deleteQuarantined'>;
+  request: CleanupRequest;
 }
 
 export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] {
@@ -56,24 +58,21 @@ function planDeletions(view: PlannerInput): StorageCleanupCommand[] {
   });
 }
 
-function planReplicaRemoval(
-  view: PlannerInput,
-  { id, storeId, runId, replicas }: WorkerRecord,
-): StorageCleanupCommand['request'] | null {
+function planReplicaRemoval(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
+  const { storeId, runId, replicas } = worker;
   const items = [...replicas.values()].flatMap((replica) => {
     const { partition, promisedEpoch, syncedEpoch, lastSeq, corrupt } = replica;
     const record = view.record.partitions[partition];
     if (record === undefined || (syncedEpoch === 0 && lastSeq === 0 && !corrupt)) return [];
-    const identity = { id, storeId };
-    const isNamed = hasIdentity(record.voters, identity) || hasIdentity(record.learners, identity);
+    const isListed = hasIdentity(record.voters, worker) || hasIdentity(record.learners, worker);
     const hasEnded = record.attempt === record.epoch && promisedEpoch <= record.epoch;
-    if (isNamed || !hasEnded || !hasSyncedQuorumWithout(view, partition, record, identity)) return [];
+    if (isListed || !hasEnded || !hasSyncedQuorumWithout(view, partition, record, worker)) return [];
     return [{ partition, epoch: record.epoch }];
   });
   return items.length === 0 ? null : { type: 'remove', storeId, runId, items };
 }
 
-function planQuarantine(view: PlannerInput, worker: WorkerRecord): StorageCleanupCommand['request'] | null {
+function planQuarantine(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
   const { storeId, runId, distrustReason } = worker;
   return isDispensable(view, worker) ? { type: 'quarantine', storeId, runId, reason: distrustReason } : null;
 }
@@ -95,17 +94,14 @@ function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
  * by the lack of space. A store that may have the only copy of some data is never deleted. After a confirmed
  * data loss, no store is deleted.
  */
-function planQuarantineDeletion(
-  view: PlannerInput,
-  { id, storeId, runId, store }: WorkerRecord,
-): StorageCleanupCommand['request'] | null {
-  const oldest = store?.report.quarantined.find(({ isRetained: isKept }) => !isKept);
+function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
+  const { id, storeId, runId, store } = worker;
+  const oldest = store?.report.quarantined.find(({ isRetained }) => !isRetained);
   if (oldest === undefined || view.hasLoss) return null;
   const isSpare = view.record.partitions.every((record, partition) => {
     const own = record.voters.find((voter) => voter.id === id) ?? { id, storeId };
-    return (
-      servingPrimaryReport(view, partition) !== null && hasSyncedQuorumWithout(view, partition, record, own)
-    );
+    const isServing = servingPrimaryReport(view, partition) !== null;
+    return isServing && hasSyncedQuorumWithout(view, partition, record, own);
   });
   const canDelete =
     (store?.report.hasDiskPressure === true && isSpare) || !isRuleEnabled('quarantine-retained');

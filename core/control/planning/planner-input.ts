@@ -7,6 +7,7 @@ import type { Limits } from '../../limits.js';
 import type { PartitionPlacement } from '../../ring/placement.js';
 import {
   commitQuorum,
+  sameIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
   type RingRecord,
@@ -77,7 +78,10 @@ export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean 
 }
 
 /** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
-export function servingPrimaryReport(view: PlannerInput, partition: number): ReplicaReport | null {
+export function servingPrimaryReport(
+  view: Pick<PlannerInput, 'record' | 'workers'>,
+  partition: number,
+): ReplicaReport | null {
   const record = view.record.partitions[partition];
   const worker = record === undefined ? undefined : view.workers.get(record.primary.id);
   if (record === undefined || !isWorkerUp(worker, record.primary)) return null;
@@ -87,9 +91,7 @@ export function servingPrimaryReport(view: PlannerInput, partition: number): Rep
 }
 
 export function isCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): boolean {
-  return report.followers.some(
-    (entry) => entry.id === identity.id && entry.storeId === identity.storeId && entry.caughtUp,
-  );
+  return report.followers.some((follower) => sameIdentity(follower, identity) && follower.caughtUp);
 }
 
 /**

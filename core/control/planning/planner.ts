@@ -5,11 +5,6 @@
 import type { RingRecord } from '../../ring/ring-record.js';
 import type { ControllerComponents } from '../controller-components.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import {
-  hasFailoverPriority,
-  isReconfigurationActive,
-  maxConcurrentBatches,
-} from '../reconfiguration/active-reconfigurations.js';
 import { isWorkerStable } from '../workers/worker-directory.js';
 import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
@@ -52,7 +47,7 @@ export class Planner {
     edits.acceptLoss(view);
     this.start(failovers.tasks, record, now);
     this.improvedAt ??= now;
-    if (!this.finishing && !hasFailoverPriority(reconfigurations.batches, this.improvedAt, now))
+    if (!this.finishing && !reconfigurations.hasFailoverPriority(this.improvedAt, now))
       this.improve(view, record, now);
     this.conditions.sweep();
     this.components.schedule.isQuiet =
@@ -74,11 +69,8 @@ export class Planner {
       retries.isInBackoff('move', partition, now) || edits.isChanging(partition);
     const replacements = planReplacements(view, isInBackoff, edits.count);
     for (const change of replacements.changes) edits.changeLearner(record, change);
-    const mayBegin = (kind: ReconfigurationTask['kind']) =>
-      !isReconfigurationActive(reconfigurations.batches, kind) &&
-      reconfigurations.batches.length < maxConcurrentBatches;
-    if (mayBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
-    if (mayBegin('replace')) {
+    if (reconfigurations.canBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
+    if (reconfigurations.canBegin('replace')) {
       const startable = replacements.tasks.filter((task) => canStartReplacement(view, task));
       this.start(startable.slice(0, replacementsMax), record, now);
     }
@@ -90,16 +82,10 @@ export class Planner {
     const [first] = free;
     if (first === undefined) return;
     const { kind, reason } = first;
-    if (!updater.epochs.canAllocate(record.epochCounter, kind === 'move' || kind === 'replace')) {
-      schedule.planImmediately();
-      return;
-    }
-    this.components.logEvent('reconfiguration started', {
-      event: 'reconfiguration_started',
-      kind,
-      partitions: free.length,
-      reason,
-    });
+    if (!updater.epochs.canAllocate(record.epochCounter, kind === 'move' || kind === 'replace'))
+      return schedule.planImmediately();
+    const fields = { event: 'reconfiguration_started', kind, partitions: free.length, reason } as const;
+    this.components.logEvent('reconfiguration started', fields);
     stats.tasksStarted(free, record, workers, now);
     reconfigurations.begin(free, record, now);
   }
@@ -117,8 +103,8 @@ export class Planner {
       hasLoss: stores.hasLoss,
       moveFailures: (partition) => retries.moveFailures(partition),
       isBusy: (partition) => reconfigurations.isReconfiguring(partition),
-      isSettling: (partition) => health.isSettling(partition, now),
-      isAboutToServe: (partition) => health.isAboutToServe(partition, now),
+      isSettling: (partition) => health.settling.isSettling(partition, now),
+      isAboutToServe: (partition) => health.settling.isAboutToServe(partition, now),
       unavailableReason: (partition) => health.unavailableReason(partition, now),
       hasLostData: (partition) => health.hasLostData(partition),
       lastsMs: (key) => this.conditions.lastsMs(key, now),

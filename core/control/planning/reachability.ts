@@ -11,7 +11,7 @@ import { isWorkerUp } from '../workers/worker-directory.js';
  * that missing information never triggers a failover.
  */
 function reportsConnection(view: PlannerInput, from: WorkerId, to: WorkerId): boolean {
-  return view.workers.get(from)?.peers.get(to)?.connected ?? true;
+  return view.workers.get(from)?.peers.get(to) ?? true;
 }
 
 function areConnected(view: PlannerInput, a: WorkerId, b: WorkerId): boolean {
@@ -63,7 +63,7 @@ export function countPrimaryReachability(
     const worker = view.workers.get(voter.id);
     if (voter.id === primary.id || worker?.connected !== true || !isWorkerUp(worker, voter)) continue;
     if (view.now - worker.peersAt > view.limits.heartbeatTimeoutMs) continue;
-    if (worker.peers.get(primary.id)?.connected === true) found.connected += 1;
+    if (worker.peers.get(primary.id) === true) found.connected += 1;
     else found.disconnected += 1;
   }
   return found;

@@ -73,12 +73,14 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
     else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
     else if (worker.distrustReason !== '') stale.add(voter.id);
   }
-  const names = {
+  return {
+    code: dataLossToken(view.workers, partitions),
+    partitions,
     unreachable: [...unreachable].sort(),
     replaced: [...replaced].sort(),
     stale: [...stale].sort(),
+    foreign: [],
   };
-  return { code: dataLossToken(view.workers, partitions), partitions, ...names, foreign: [] };
 }
 
 /**
@@ -125,12 +127,8 @@ function distinct(survivors: readonly Survivor[]): ReplicaIdentity[] {
 
 /** Returns whether the local store is up and has reported all its replicas, whether or not it is trusted. */
 function hasReported(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): worker is WorkerRecord {
-  return (
-    worker?.storeId === storeId &&
-    worker.liveness === 'alive' &&
-    worker.complete &&
-    !worker.isOfAnotherCluster
-  );
+  if (worker?.storeId !== storeId) return false;
+  return worker.liveness === 'alive' && worker.complete && !worker.isOfAnotherCluster;
 }
 
 function planPartitionRecovery(
@@ -194,11 +192,8 @@ function listSurvivors(
  * cluster.
  */
 function listNonVoters(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
-  return view.workers.all().filter((worker) => {
-    return (
-      worker.distrustReason === '' && hostsAnyReplica(view.record, worker) && !hasIdentity(voters, worker)
-    );
-  });
+  const trusted = view.workers.all().filter(({ distrustReason }) => distrustReason === '');
+  return trusted.filter((worker) => hostsAnyReplica(view.record, worker) && !hasIdentity(voters, worker));
 }
 
 function isNeededByNoOther(
@@ -214,9 +209,8 @@ function isNeededByNoOther(
 function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   return (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
     const worker = view.workers.get(id);
-    return isEligibleForRole(worker) && worker?.distrustReason === '' && worker.storeId !== ''
-      ? [{ id, storeId: worker.storeId }]
-      : [];
+    if (!isEligibleForRole(worker) || worker?.distrustReason !== '' || worker.storeId === '') return [];
+    return [{ id, storeId: worker.storeId }];
   });
 }
 
@@ -275,8 +269,6 @@ export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): b
 /** Returns the event to log when an administrator has confirmed a data loss. */
 export function dataLossConfirmedEvent({ code, partitions }: UnconfirmedDataLoss) {
   const first = partitions[0]?.partition ?? 0;
-  return {
-    message: 'data loss confirmed',
-    fields: { event: 'data_loss_accepted', code, count: partitions.length, first },
-  } as const;
+  const fields = { event: 'data_loss_accepted', code, count: partitions.length, first } as const;
+  return { message: 'data loss confirmed', fields };
 }

@@ -8,8 +8,14 @@ import { Reconfiguration, type ReconfigurationDependencies } from './reconfigura
  * Number of running reconfiguration batches at which no further handovers or voter replacements are started.
  * The limit for failovers is twice as high.
  */
-export const maxConcurrentBatches = 8;
+const maxConcurrentBatches = 8;
 const batchItemsMax = 1_024;
+/**
+ * Time for which a failover delays handovers and voter replacements, in milliseconds. It is limited so that a
+ * slow failover does not block work on other partitions.
+ */
+const failoverPriorityMs = 3_000;
+const waitMsMax = 10_000;
 
 export class ActiveReconfigurations {
   batches: readonly Reconfiguration[] = [];
@@ -18,6 +24,23 @@ export class ActiveReconfigurations {
 
   isReconfiguring(partition: number): boolean {
     return this.batches.some((batch) => batch.isReconfiguring(partition));
+  }
+
+  /** Returns whether a batch of handovers or voter replacements may start. Only one of each kind runs. */
+  canBegin(kind: 'move' | 'replace'): boolean {
+    return this.batches.length < maxConcurrentBatches && !this.batches.some((batch) => batch.kind === kind);
+  }
+
+  /**
+   * Returns whether handovers and voter replacements must wait for a recent failover, with which they would
+   * compete for ring updates and for the workers' CPU time. They never wait longer than `waitMsMax`.
+   *
+   * @param plannedAt - Time at which the planner last looked for handovers and replacements.
+   */
+  hasFailoverPriority(plannedAt: number, now: number): boolean {
+    if (now - plannedAt >= waitMsMax) return false;
+    const failovers = this.batches.filter(({ kind }) => kind === 'failover');
+    return failovers.some(({ startedAt }) => now - startedAt < failoverPriorityMs);
   }
 
   /** Returns those of the given reconfiguration tasks that can be started now as one batch. */
@@ -55,33 +78,4 @@ export class ActiveReconfigurations {
     this.batches = open;
     return swept;
   }
-}
-
-/**
- * Time for which a failover delays handovers and voter replacements, in milliseconds. It is limited so that a
- * slow failover does not block work on other partitions.
- */
-const failoverPriorityMs = 3_000;
-const waitMsMax = 10_000;
-
-export function isReconfigurationActive(
-  batches: readonly Reconfiguration[],
-  kind: ReconfigurationTask['kind'],
-): boolean {
-  return batches.some((batch) => batch.kind === kind);
-}
-
-/**
- * Returns whether handovers and voter replacements must wait for a recent failover, with which they would
- * compete for ring updates and for the workers' CPU time. They never wait longer than `waitMsMax`.
- *
- * @param plannedAt - Time at which the planner last looked for handovers and replacements.
- */
-export function hasFailoverPriority(
-  batches: readonly Reconfiguration[],
-  plannedAt: number,
-  now: number,
-): boolean {
-  if (now - plannedAt >= waitMsMax) return false;
-  return batches.some(({ kind, startedAt }) => kind === 'failover' && now - startedAt < failoverPriorityMs);
 }

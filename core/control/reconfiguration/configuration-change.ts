@@ -4,13 +4,10 @@
  */
 import { hasIdentity, type PartitionRecord, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { FenceResponse } from './leader-selection.js';
 import { sameConfiguration, type PartitionReconfiguration } from './partition-reconfiguration.js';
 
-/** Provides the boot count (number of process starts) that each worker last reported. */
-export interface BootCounts {
-  bootCountOf(worker: WorkerId): number;
-}
+/** Returns the boot count (number of process starts) that a worker last reported. */
+type BootCountLookup = (worker: WorkerId) => number;
 
 /**
  * Returns whether the partition still has the configuration for which its reconfiguration was planned. A task
@@ -68,7 +65,7 @@ export function withCommittedConfigurations(
   record: RingRecord,
   items: readonly PartitionReconfiguration[],
   epoch: number,
-  reported: BootCounts,
+  bootCountOf: BootCountLookup,
 ): RingRecord | null {
   const partitions = [...record.partitions];
   let changed = false;
@@ -76,34 +73,24 @@ export function withCommittedConfigurations(
     const current = partitions[item.task.partition];
     if (current === undefined || item.chosen === null || !canCommitConfiguration(item, current, epoch))
       continue;
-    partitions[item.task.partition] = configuration(item, item.chosen, epoch);
+    const { voters, base, leaderBootCount } = item;
+    const primary = { id: item.chosen.id, storeId: item.chosen.storeId, bootCount: leaderBootCount };
+    const learners = base.learners.filter((learner) => !hasIdentity(voters, learner));
+    partitions[item.task.partition] = { epoch, attempt: epoch, primary, voters, learners };
     changed = true;
   }
   if (!changed) return null;
   if (isRuleEnabled('boot-count-in-record')) return { ...record, partitions };
-  return { ...record, partitions: withReportedBootCounts(partitions, reported) };
-}
-
-function configuration(
-  item: PartitionReconfiguration,
-  chosen: FenceResponse,
-  epoch: number,
-): PartitionRecord {
-  const primary = { id: chosen.id, storeId: chosen.storeId, bootCount: item.leaderBootCount };
-  const learners = item.base.learners.filter((learner) => !hasIdentity(item.voters, learner));
-  return { epoch, attempt: epoch, primary, voters: item.voters, learners };
+  return { ...record, partitions: withReportedBootCounts(partitions, bootCountOf) };
 }
 
 /**
  * Mutation testing only (`boot-count-in-record` disabled): copies each worker's last reported boot count into
  * all partitions that it leads.
  */
-function withReportedBootCounts(
-  partitions: readonly PartitionRecord[],
-  reported: BootCounts,
-): PartitionRecord[] {
+function withReportedBootCounts(partitions: PartitionRecord[], bootCountOf: BootCountLookup) {
   return partitions.map((partition) => {
-    const bootCount = Math.max(partition.primary.bootCount, reported.bootCountOf(partition.primary.id));
+    const bootCount = Math.max(partition.primary.bootCount, bootCountOf(partition.primary.id));
     return { ...partition, primary: { ...partition.primary, bootCount } };
   });
 }

@@ -14,6 +14,7 @@ import type { WorkerReportOf } from '../../protocol/messages/control-message.js'
 import {
   fenceQuorum,
   isDataLossConfirmed,
+  sameIdentity,
   type PartitionRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
@@ -64,13 +65,9 @@ export function selectLeader(input: LeaderSelectionInput): LeaderSelection {
   const chosen = greatest(candidates, input);
   const listed = input.responses.filter((response) => isListed(response, record));
   const commitSeq = Math.max(...listed.map((response) => response.commitSeq));
-  if (
-    chosen.lastSeq < commitSeq &&
-    !isDataLossConfirmed(record) &&
-    isRuleEnabled('leader-has-known-commits')
-  ) {
+  const lacksCommits = chosen.lastSeq < commitSeq && !isDataLossConfirmed(record);
+  if (lacksCommits && isRuleEnabled('leader-has-known-commits'))
     return { type: 'lostCommitted', lastSeq: chosen.lastSeq, commitSeq };
-  }
   return { type: 'chosen', response: chosen };
 }
 
@@ -120,9 +117,9 @@ function hasLostData(response: FenceResponse, input: LeaderSelectionInput): bool
  */
 function describeDataLoss(response: FenceResponse, { responses, record }: LeaderSelectionInput): string {
   if (isDataLossConfirmed(record)) return '';
-  const listed = responses.filter((other) => isListed(other, record));
-  if (isStaleDisk(response, listed)) return 'its disk is stale';
-  if (isRuleEnabled('lost-acks-detected') && hasLostAcks(response, listed))
+  const peers = responses.filter((other) => other.id !== response.id && isListed(other, record));
+  if (isStaleDisk(response, peers)) return 'its disk is stale';
+  if (isRuleEnabled('lost-acks-detected') && hasLostAcks(response, peers))
     return 'its disk lost acknowledged writes';
   return '';
 }
@@ -139,17 +136,12 @@ function isListed(response: FenceResponse, record: PartitionRecord): boolean {
  * Returns whether the responding voter's disk was rolled back to an earlier state. That is the case if a peer
  * has seen a later boot of the same local store, or a different boot with the same boot count.
  */
-function isStaleDisk(response: FenceResponse, others: readonly FenceResponse[]): boolean {
+function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
-  return others.some((other) =>
-    other.peerRuns.some(
-      (run) =>
-        other.id !== response.id &&
-        run.id === response.id &&
-        run.storeId === response.storeId &&
-        (run.bootCount > response.bootCount ||
-          (run.bootCount === response.bootCount && run.runId !== response.runId)),
-    ),
+  const { bootCount, runId } = response;
+  const boots = peers.flatMap(({ peerRuns }) => peerRuns).filter((boot) => sameIdentity(boot, response));
+  return boots.some(
+    (boot) => boot.bootCount > bootCount || (boot.bootCount === bootCount && boot.runId !== runId),
   );
 }
 
@@ -158,17 +150,10 @@ function isStaleDisk(response: FenceResponse, others: readonly FenceResponse[]):
  * disk, (`syncedEpoch`, `lastSeq`) never falls below an acknowledged position, because the log is truncated
  * only when the synced epoch increases.
  */
-function hasLostAcks(response: FenceResponse, others: readonly FenceResponse[]): boolean {
-  return others.some((other) =>
-    other.acks.some(
-      (ack) =>
-        other.id !== response.id &&
-        ack.id === response.id &&
-        ack.storeId === response.storeId &&
-        (response.syncedEpoch < ack.epoch ||
-          (response.syncedEpoch === ack.epoch && response.lastSeq < ack.seq)),
-    ),
-  );
+function hasLostAcks(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
+  const { syncedEpoch, lastSeq } = response;
+  const acks = peers.flatMap((peer) => peer.acks).filter((ack) => sameIdentity(ack, response));
+  return acks.some(({ epoch, seq }) => syncedEpoch < epoch || (syncedEpoch === epoch && lastSeq < seq));
 }
 
 function greatest(responses: readonly FenceResponse[], input: LeaderSelectionInput): FenceResponse {

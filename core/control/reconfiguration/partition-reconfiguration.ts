@@ -39,7 +39,6 @@ export interface PartitionReconfiguration {
   /** Boot count of the leader, as it reported it. */
   leaderBootCount: number;
   deadline: number;
-  reason: string;
   /** Whether the reconfiguration failed because the voters' disks had lost acknowledged writes. */
   lostData: boolean;
 }
@@ -61,7 +60,6 @@ export function createPartitionReconfiguration(
     progress: 0,
     leaderBootCount: 0,
     deadline: Infinity,
-    reason: '',
     lostData: false,
   };
 }

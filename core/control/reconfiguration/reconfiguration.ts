@@ -49,7 +49,7 @@ export interface ReconfigurationDependencies {
   isUp(identity: ReplicaIdentity): boolean;
   isCompared(identity: ReplicaIdentity): boolean;
   /** Returns the boot count that the worker last reported. */
-  bootCountOf(worker: WorkerId): number;
+  bootCountOf: (worker: WorkerId) => number;
   /**
    * Returns the multiplier for the partition's reconfiguration timeouts. It grows after each failed
    * reconfiguration.
@@ -69,7 +69,6 @@ export class Reconfiguration {
   private fenceId = 0;
   private leadId = 0;
   private pauseId = 0;
-  readonly startedAt: number;
   private pausedSince: number | null = null;
   private allocations = 0;
   private allocating = false;
@@ -82,14 +81,13 @@ export class Reconfiguration {
     tasks: readonly ReconfigurationTask[],
     record: RingRecord,
     private readonly dependencies: ReconfigurationDependencies,
-    now: number,
+    readonly startedAt: number,
   ) {
-    this.startedAt = now;
     for (const task of tasks) {
       const base = record.partitions[task.partition];
       if (base !== undefined) this.items.set(task.partition, createPartitionReconfiguration(task, base));
     }
-    this.startPause(now);
+    this.startPause(startedAt);
   }
 
   get kind(): ReconfigurationTask['kind'] | null {
@@ -146,9 +144,8 @@ export class Reconfiguration {
    * prolong the pause of the other partitions in the batch.
    */
   private expirePause(now: number): void {
-    const late =
-      this.pausedSince !== null &&
-      now - this.pausedSince >= this.dependencies.limits.reconfigurationBatchWaitMs;
+    const { reconfigurationBatchWaitMs } = this.dependencies.limits;
+    const late = this.pausedSince !== null && now - this.pausedSince >= reconfigurationBatchWaitMs;
     for (const item of this.inState('pausing')) {
       if (late || now >= item.deadline) this.fail(item, 'the primary did not pause writes in time', now);
     }
@@ -202,10 +199,8 @@ export class Reconfiguration {
     if (items.length === 0 || record === null || now - this.fencesSentAt < resendMs) return;
     this.fencesSentAt = now;
     // Use the latest ring version. If a partition's record differs in it, the commit will fail anyway.
-    const { fenceId: requestId, epoch } = this;
-    this.sendAll(
-      buildFenceRequests(items, { requestId, ringVersion: record.version, epoch }, this.dependencies),
-    );
+    const head = { requestId: this.fenceId, ringVersion: record.version, epoch: this.epoch };
+    this.sendAll(buildFenceRequests(items, head, this.dependencies));
   }
 
   fenced(worker: WorkerId, report: WorkerReportOf<'fenced'>, now: number): void {
@@ -227,17 +222,14 @@ export class Reconfiguration {
   /** Chooses a leader once all live voters have responded, or a quorum has and the others are late. */
   private chooseReady(now: number): void {
     for (const item of this.inState('fencing')) {
-      const responses = [...item.responses.values()];
-      const input = { epoch: this.epoch, record: item.base, responses, ...item.task };
-      const counted = eligibleFenceResponses(input);
+      const counted = eligibleFenceResponses(this.selectionInput(item));
       if (counted.length >= requiredResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
       const late = this.isLate(item, now);
       const complete = missing.every((voter) => !this.dependencies.isUp(voter));
-      const hasty = !isRuleEnabled('fence-before-selection') && responses.length > 0;
-      if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0) {
-        this.choose(item, input, now);
-      }
+      const hasty = !isRuleEnabled('fence-before-selection') && item.responses.size > 0;
+      if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0)
+        this.choose(item, now);
     }
   }
 
@@ -254,12 +246,12 @@ export class Reconfiguration {
     return !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired);
   }
 
-  private choose(
-    item: PartitionReconfiguration,
-    input: Parameters<typeof selectLeader>[0],
-    now: number,
-  ): void {
-    const choice = selectLeader(input);
+  private selectionInput({ base, responses, task }: PartitionReconfiguration) {
+    return { epoch: this.epoch, record: base, responses: [...responses.values()], ...task };
+  }
+
+  private choose(item: PartitionReconfiguration, now: number): void {
+    const choice = selectLeader(this.selectionInput(item));
     if (choice.type === 'chosen') return this.startSync(item, choice.response, now);
     item.lostData = choice.type === 'lostCommitted' || choice.lostData;
     this.fail(item, explainNoLeader(choice), now);
@@ -334,11 +326,7 @@ export class Reconfiguration {
   }
 
   private expireSteps(now: number): void {
-    for (const item of this.inState('fencing')) {
-      if (now < item.deadline) continue;
-      const responses = [...item.responses.values()];
-      this.choose(item, { epoch: this.epoch, record: item.base, responses, ...item.task }, now);
-    }
+    for (const item of this.inState('fencing')) if (now >= item.deadline) this.choose(item, now);
     for (const item of this.inState('syncing')) {
       const gone = item.chosen !== null && !this.dependencies.isUp(item.chosen);
       if (now >= item.deadline || gone)
@@ -363,7 +351,8 @@ export class Reconfiguration {
 
   private queueCommit(items: PartitionReconfiguration[]): void {
     this.dependencies.updater.queue({
-      apply: (record) => withCommittedConfigurations(record, items, this.epoch, this.dependencies),
+      apply: (record) =>
+        withCommittedConfigurations(record, items, this.epoch, this.dependencies.bootCountOf),
       done: (outcome, record, now) => this.committed(outcome, items, record, now),
     });
   }
@@ -395,8 +384,7 @@ export class Reconfiguration {
     const missed = planned && chosen?.id !== task.preferred[0];
     const achieved = !missed && (joining === null || hasIdentity(voters, joining));
     const tookMs = now - this.startedAt;
-    const { epoch } = this;
-    const ending = { reason: '', lostData: false, failedLeader: null, tookMs, epoch };
+    const ending = { reason: '', lostData: false, failedLeader: null, tookMs, epoch: this.epoch };
     this.dependencies.taskEnded({ task, done: true, achieved, ...ending }, now);
   }
 
@@ -404,15 +392,12 @@ export class Reconfiguration {
     if (isReconfigurationFinished(item) || this.choosesAgain(item, now)) return;
     const failedLeader = item.state === 'syncing' ? (item.chosen?.id ?? null) : null;
     item.state = 'failed';
-    item.reason = reason;
     if (item.task.pauseFor !== null) {
       const items = [{ partition: item.task.partition, epoch: item.base.epoch }];
       this.dependencies.send(item.base.primary.id, { type: 'resumeWrites', items });
     }
-    const tookMs = now - this.startedAt;
-    const { epoch } = this;
     const { task, lostData } = item;
-    const ending = { reason, lostData, failedLeader, tookMs, epoch };
+    const ending = { reason, lostData, failedLeader, tookMs: now - this.startedAt, epoch: this.epoch };
     this.dependencies.taskEnded({ task, done: false, achieved: false, ...ending }, now);
   }
 

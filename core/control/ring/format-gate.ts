@@ -28,10 +28,7 @@ export function commonDataFormat(workers: readonly WorkerRecord[]): number {
 }
 
 /** Returns whether every member and every expected worker is up and reads the latest format. */
-export function allSupportLatestFormat(
-  record: Pick<RingRecord, 'members'>,
-  workers: WorkerDirectory,
-): boolean {
+export function allSupportLatestFormat(record: RingRecord, workers: WorkerDirectory): boolean {
   if (!isRuleEnabled('format-gate-needs-all-workers')) return true;
   const expected = workers.all().filter((worker) => worker.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);
@@ -51,7 +48,7 @@ export class FormatGate {
    * Time since which no worker has reported that it lacks support for the latest data format. Null while any
    * worker reports that.
    */
-  private readSince: number | null = null;
+  private supportedSince: number | null = null;
 
   constructor(
     private readonly rollbackWindowMs: number,
@@ -64,11 +61,11 @@ export class FormatGate {
   isDue(record: RingRecord, now: number): boolean {
     if (record.formatVersion >= latestFormat()) return false;
     if (this.workers.all().some(isUnable)) {
-      this.readSince = null;
+      this.supportedSince = null;
       return false;
     }
-    this.readSince ??= now;
-    const isOver = now - this.readSince >= this.rollbackWindowMs;
+    this.supportedSince ??= now;
+    const isOver = now - this.supportedSince >= this.rollbackWindowMs;
     return isOver && allSupportLatestFormat(record, this.workers);
   }
 }

@@ -41,7 +41,7 @@ function sameMember(a: Member | undefined, b: Member): boolean {
 
 /** Returns whether the ring has the current address of every expected worker. */
 export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory): boolean {
-  const expected = workers.all().flatMap((worker) => (worker.expected === null ? [] : [worker.expected]));
+  const expected = workers.all().flatMap((worker) => worker.expected ?? []);
   const isCurrent = ({ id, host, peerPort }: ExpectedWorker) => {
     const member = record.members[id];
     return member?.host === host && member.peerPort === peerPort;
@@ -67,16 +67,15 @@ export function withDesiredMembers(
     changed ||= !sameMember(record.members[worker.id], member);
     members[worker.id] = member;
   }
-  let named: Set<WorkerId> | null = null;
+  let hosting: Set<WorkerId> | null = null;
   for (const [id, member] of Object.entries(record.members)) {
     if (members[id] !== undefined) continue;
-    named ??= replicaHostingWorkers(record);
-    if (named.has(id)) members[id] = member;
+    hosting ??= replicaHostingWorkers(record);
+    if (hosting.has(id)) members[id] = member;
     else changed = true;
   }
-  const identified = isRuleEnabled('registration-keeps-identities')
-    ? null
-    : withReportedStores(record, workers);
+  const keepsIdentities = isRuleEnabled('registration-keeps-identities');
+  const identified = keepsIdentities ? null : withReportedStores(record, workers);
   if (identified !== null) return { ...identified, members, replicationFactor };
   return changed ? { ...record, members, replicationFactor } : null;
 }
@@ -92,12 +91,8 @@ export function isBackFromFailure(worker: WorkerRecord, record: RingRecord | nul
 
 /** Returns the workers that are a voter or learner of any partition. */
 export function replicaHostingWorkers(record: RingRecord): Set<WorkerId> {
-  const named = new Set<WorkerId>();
-  for (const { voters, learners } of record.partitions) {
-    for (const { id } of voters) named.add(id);
-    for (const { id } of learners) named.add(id);
-  }
-  return named;
+  const replicas = record.partitions.flatMap(({ voters, learners }) => [...voters, ...learners]);
+  return new Set(replicas.map(({ id }) => id));
 }
 
 /**

@@ -98,9 +98,7 @@ export function planRingRecovery({ holders, expected, home, outdated }: RingReco
   const isMoved = holders.some(isElsewhere) && !holders.some((holder) => home !== '' && holder.home === home);
   const counted = isMoved ? holders : holders.filter((holder) => !isElsewhere(holder));
   const known = newestFirst(counted, outdated);
-  const homes = isMoved
-    ? [...new Set(holders.map((holder) => holder.home))].filter((each) => each !== '')
-    : [];
+  const homes = isMoved ? [...new Set(holders.map((holder) => holder.home))].filter((id) => id !== '') : [];
   let best: RingRecoveryPlan | null = null;
   for (const candidate of known) {
     const ring = withNewest(candidate, known);
@@ -178,10 +176,7 @@ function listUncertainPartitions(
       hasNoLaterSync(record, ring, { holders, workers, partition })
     );
   };
-  return [...ring.partitions.keys()].filter((partition) => {
-    const record = ring.partitions[partition];
-    return record !== undefined && !isCertain(record, partition);
-  });
+  return ring.partitions.flatMap((record, partition) => (isCertain(record, partition) ? [] : [partition]));
 }
 
 /**
@@ -212,13 +207,9 @@ function hasNoLaterSync(
 ): boolean {
   const { holders, workers, partition } = known;
   if (voters.length < 2 || ring.replicationFactor < 2) return false;
-  const intact = holders.filter((holder) => {
-    return (
-      !holder.isDistrusted &&
-      hostsAnyReplica(ring, holder) &&
-      holder.replicas.get(partition)?.corrupt !== true
-    );
-  });
+  const intact = holders
+    .filter((holder) => !holder.isDistrusted && hostsAnyReplica(ring, holder))
+    .filter(({ replicas }) => replicas.get(partition)?.corrupt !== true);
   if (intact.length < workers.size - 1) return false;
   return holders.every(({ replicas }) => {
     const synced = replicas.get(partition)?.syncedEpoch ?? 0;

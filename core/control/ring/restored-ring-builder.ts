@@ -186,14 +186,11 @@ export class RestoredRingBuilder {
     }
     if (stores.size < expected.length) {
       const share = Math.floor((100 * loaded) / Math.max(1, wanted));
-      return wait(
-        `backup ${parseRecoveryPoint(plan.backup.folder).directory.split('/').at(-1) ?? ''} to load (${share}% done)`,
-      );
+      const id = parseRecoveryPoint(plan.backup.folder).directory.split('/').at(-1) ?? '';
+      return wait(`backup ${id} to load (${share}% done)`);
     }
-    return {
-      type: 'create',
-      record: { ...buildRestoredRing(plan, stores), formatVersion: commonDataFormat(expected) },
-    };
+    const record = { ...buildRestoredRing(plan, stores), formatVersion: commonDataFormat(expected) };
+    return { type: 'create', record };
   }
 }
 

@@ -66,10 +66,8 @@ export class RingBootstrap {
     this.majoritySince ??= now;
     const waitMs = Math.max(lateWorkersMs, this.limits.heartbeatTimeoutMs);
     if (known.length < expected.length && now - this.majoritySince < waitMs) {
-      return {
-        type: 'wait',
-        waitingFor: `the remaining ${expected.length - known.length} of ${expected.length} workers to report`,
-      };
+      const remaining = `${expected.length - known.length} of ${expected.length} workers`;
+      return { type: 'wait', waitingFor: `the remaining ${remaining} to report` };
     }
     const record = buildInitialRing(this.topology, seen, expected, known);
     const formatVersion = allSupportLatestFormat(record, workers) ? latestFormat() : oldestFormat;
@@ -97,11 +95,8 @@ export function buildInitialRing(
     if (expectation !== null) members[id] = toMember(expectation);
   }
   const stores = new Map(known.map((worker) => [worker.id, worker.storeId]));
-  const placement = planPlacement({
-    members: known.map((worker) => ({ id: worker.id, zone: worker.expected?.zone ?? '' })),
-    partitionCount,
-    replicationFactor,
-  });
+  const hosts = known.map((worker) => ({ id: worker.id, zone: worker.expected?.zone ?? '' }));
+  const placement = planPlacement({ members: hosts, partitionCount, replicationFactor });
   const partitions = placement.map(({ voters, primary }): PartitionRecord => {
     const ordered = [primary, ...voters.filter((id) => id !== primary)];
     return {
@@ -134,5 +129,6 @@ export function staleEpochThreshold({ epochCounter, partitions }: RingRecord): n
   const isRestored = partitions.every(
     ({ epoch, primary }) => epoch === epochCounter && primary.bootCount === 0,
   );
-  return isNew ? epochCounter : isRestored ? epochCounter - 1 : 0;
+  if (isNew) return epochCounter;
+  return isRestored ? epochCounter - 1 : 0;
 }

@@ -29,7 +29,7 @@ interface Dependencies {
 }
 
 export class RingEdits {
-  private isAccepting = false;
+  private isAcceptingLoss = false;
   private readonly changingLearners = new Set<number>();
   private membersChanging = false;
   private isRaisingFormat = false;
@@ -66,14 +66,14 @@ export class RingEdits {
 
   /** Reinitializes the lost partitions if an administrator has confirmed exactly the current data loss. */
   acceptLoss(view: PlannerInput): void {
-    const loss = this.isAccepting ? null : findUnconfirmedDataLoss(view);
+    const loss = this.isAcceptingLoss ? null : findUnconfirmedDataLoss(view);
     if (loss === null || !matchesDataLossToken(loss, this.dependencies.confirmedLossToken())) return;
-    this.isAccepting = true;
+    this.isAcceptingLoss = true;
     this.updater.assumeLatest();
     this.updater.queue({
       apply: (current) => applyConfirmedDataLoss(current, loss),
       done: (outcome, _record, now) => {
-        this.isAccepting = false;
+        this.isAcceptingLoss = false;
         if (outcome !== 'swapped') return;
         const { message, fields } = dataLossConfirmedEvent(loss);
         this.dependencies.logEvent(message, fields);
@@ -94,10 +94,8 @@ export class RingEdits {
       done: (outcome, record, now) => {
         this.isRaisingFormat = false;
         if (outcome !== 'swapped') return;
-        this.dependencies.logEvent('data format upgraded', {
-          format: latestFormat(),
-          minRollbackVersion: minRollbackVersion(record),
-        });
+        const fields = { format: latestFormat(), minRollbackVersion: minRollbackVersion(record) };
+        this.dependencies.logEvent('data format upgraded', fields);
         this.dependencies.changed(now);
       },
     });

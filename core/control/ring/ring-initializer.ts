@@ -7,23 +7,19 @@ import type { WorkerReportOf } from '../../protocol/messages/control-message.js'
 import type { Limits } from '../../limits.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { dataLossConfirmedEvent, type UnconfirmedDataLoss } from '../planning/unsafe-recovery.js';
-import { RingBootstrap, hasRingOrLogEntries, type ClusterTopology } from './ring-bootstrap.js';
+import { RingBootstrap, hasRingOrLogEntries } from './ring-bootstrap.js';
 import type { EffectEmitter } from '../control-event.js';
 import type { RingUpdater } from './ring-updater.js';
 import { RestoredRingBuilder } from './restored-ring-builder.js';
-import { RingRecovery, type RecoveryStep } from './ring-recovery.js';
+import { RingRecovery, type RecoveryOptions, type RecoveryStep } from './ring-recovery.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 type Adopted = Pick<Extract<RecoveryStep, { type: 'adopt' }>, 'homes' | 'accepted'>;
 
 const noneAdopted: Adopted = { homes: [], accepted: null };
 
-interface InitializerOptions {
-  topology: ClusterTopology;
-  home: string;
+interface InitializerOptions extends Omit<RecoveryOptions, 'replacementDelayMs'> {
   limits: Limits;
-  /** Returns the token that an administrator has set to confirm a data loss, or '' if none is set. */
-  confirmedLossToken: () => string;
   /**
    * The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`. '' starts an empty
    * cluster.
@@ -37,7 +33,7 @@ export class RingInitializer {
   readonly fromBackup: RestoredRingBuilder | null;
   /** The error that blocked the restore in the latest step, if any. */
   restoreFailure: RestoreFailure | undefined;
-  private losses = 0;
+  private recoveries = 0;
 
   constructor(
     private readonly options: InitializerOptions,
@@ -57,11 +53,9 @@ export class RingInitializer {
    * ring configuration is lost again.
    */
   private nextRecovery(): RingRecovery {
-    this.losses += 1;
-    const { topology, home, limits, confirmedLossToken } = this.options;
-    const { replacementDelayMs } = limits;
-    const options = { topology, home, replacementDelayMs, confirmedLossToken };
-    return new RingRecovery(options, this.workers, this.losses, this.emit);
+    this.recoveries += 1;
+    const options = { ...this.options, replacementDelayMs: this.options.limits.replacementDelayMs };
+    return new RingRecovery(options, this.workers, this.recoveries, this.emit);
   }
 
   /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
@@ -109,11 +103,8 @@ export class RingInitializer {
     const { version, epochCounter } = record;
     this.updater.create(record, homes, now, (outcome) => {
       if (outcome !== 'swapped') return;
-      this.emit({
-        type: 'note',
-        message: 'ring created',
-        fields: { event: 'ring_created', version, epochCounter },
-      });
+      const fields = { event: 'ring_created', version, epochCounter } as const;
+      this.emit({ type: 'note', message: 'ring created', fields });
       if (accepted !== null) this.emit({ type: 'note', ...dataLossConfirmedEvent(accepted) });
       this.found();
       this.created(now);

@@ -16,7 +16,7 @@ import {
   type UnconfirmedDataLoss,
 } from '../planning/unsafe-recovery.js';
 import { findRingRecoveryDataLoss } from './unsafe-ring-recovery.js';
-import { planRingRecovery, type RingRecoveryPlan, type RingRecoveryResponse } from './plan-ring-recovery.js';
+import { planRingRecovery, type RingRecoveryResponse } from './plan-ring-recovery.js';
 
 export type RecoveryStep =
   | { type: 'wait'; waitingFor: string }
@@ -94,20 +94,20 @@ export class RingRecovery {
    * @param seen - The highest version and epoch in any worker report.
    */
   step(outdated: RingRecord | null, seen: HighestReportedCounters, now: number): RecoveryStep {
-    const expected = this.workers.all().filter((worker) => worker.expected !== null);
+    const { workers } = this;
+    const expected = workers.all().filter((worker) => worker.expected !== null);
     for (const response of this.responses.values()) this.takeReplicas(response);
-    this.sendRequests(
-      expected.filter((worker) => !this.hasResponded(worker)),
-      now,
-    );
+    const pending = expected.filter((worker) => !this.hasResponded(worker));
+    this.sendRequests(pending, now);
     if (this.unreadable !== '') return { type: 'wait', waitingFor: this.unreadable };
     const holders = [...this.responses.values()].flatMap((response) => this.holderOf(response));
     const ids = expected.map(({ id }) => id);
-    const { home } = this.options;
+    const { home, replacementDelayMs } = this.options;
     const plan = planRingRecovery({ holders, expected: ids, home, outdated });
     const { ring, missing, homes } = plan;
-    this.loss = this.findDataLoss(plan, now);
-    const { loss } = this;
+    this.since ??= now;
+    const loss = findRingRecoveryDataLoss(plan, { workers, now, since: this.since, replacementDelayMs });
+    this.loss = loss;
     const accepted =
       loss !== null && matchesDataLossToken(loss, this.options.confirmedLossToken()) ? loss : null;
     if (missing.length > 0 && accepted === null)
@@ -115,13 +115,6 @@ export class RingRecovery {
     if (ring === null) return this.withoutRing();
     const recovered = accepted === null ? ring : (applyConfirmedDataLoss(ring, accepted) ?? ring);
     return { type: 'adopt', record: this.adopted(recovered, outdated, seen), homes, accepted };
-  }
-
-  private findDataLoss(plan: RingRecoveryPlan, now: number): UnconfirmedDataLoss | null {
-    this.since ??= now;
-    const { workers, since } = this;
-    const { replacementDelayMs } = this.options;
-    return findRingRecoveryDataLoss(plan, { workers, now, since, replacementDelayMs });
   }
 
   /**
@@ -165,14 +158,11 @@ export class RingRecovery {
    * then waits for an administrator to investigate.
    */
   private withoutRing(): RecoveryStep {
-    const written = this.workers
-      .all()
-      .find(({ replicas }) => [...replicas.values()].some((replica) => replica.lastSeq > 0));
-    const holder = written?.id ?? 'a worker';
-    return {
-      type: 'wait',
-      waitingFor: `a ring: ${holder} has replicas, but no worker has a ring that identifies their cluster`,
-    };
+    const hasEntries = ({ replicas }: WorkerRecord) =>
+      [...replicas.values()].some(({ lastSeq }) => lastSeq > 0);
+    const holder = this.workers.all().find(hasEntries)?.id ?? 'a worker';
+    const waitingFor = `a ring: ${holder} has replicas, but no worker has a ring that identifies their cluster`;
+    return { type: 'wait', waitingFor };
   }
 
   private adopted(

@@ -12,11 +12,11 @@
 import type { Limits } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { RingRecord } from '../../ring/ring-record.js';
+import type { LocalStoreRegistry } from '../workers/local-store-registry.js';
 import type { WorkerRecord } from '../workers/worker-directory.js';
 import type { EffectEmitter, RingLoadOutcome, RingUpdateOutcome } from '../control-event.js';
 import { EpochClock } from './epoch-clock.js';
 import { staleEpochThreshold } from './ring-bootstrap.js';
-import type { RingMetadata } from '../../ring/ring-metadata.js';
 
 /**
  * Outcome of a queued update of the ring configuration. `swapped` means that it was persisted, and `void`
@@ -40,6 +40,12 @@ interface Swap {
   record: RingRecord;
   giveUpAt: number;
 }
+
+/** The methods through which {@link RingUpdater} reads and updates the metadata persisted with the ring. */
+type RingMetadataProvider = Pick<
+  LocalStoreRegistry,
+  'inherit' | 'buildMetadata' | 'startIncarnation' | 'saved' | 'isEvidence'
+>;
 
 const loadRetryMs = 250;
 /**
@@ -88,7 +94,7 @@ export class RingUpdater {
    * The highest ring version and promised epoch that trusted workers have reported, and the worker that last
    * raised them. Values above those of the persisted ring show that it is outdated.
    */
-  private evidence = { version: 0, epoch: 0, where: '' };
+  private readonly evidence = { version: 0, epoch: 0, worker: '' };
   /**
    * ID of a worker that has promised an epoch that this controller skipped, which proves that the persisted
    * ring is outdated. '' if there is no such worker.
@@ -203,11 +209,9 @@ export class RingUpdater {
     if (promises.some(({ promisedEpoch }) => this.epochs.isSkipped(promisedEpoch)))
       this.promisedSkipped = worker.id;
     if (version > evidence.version || epoch > evidence.epoch) {
-      const highest = {
-        version: Math.max(version, evidence.version),
-        epoch: Math.max(epoch, evidence.epoch),
-      };
-      this.evidence = { ...highest, where: worker.id };
+      evidence.version = Math.max(version, evidence.version);
+      evidence.epoch = Math.max(epoch, evidence.epoch);
+      evidence.worker = worker.id;
     }
     if (this.appearsStale) this.reload(now);
     return true;
@@ -246,16 +250,14 @@ export class RingUpdater {
    * compare-and-swap.
    */
   pump(now: number): void {
-    if (this.loading !== null || this.swapping !== null) return;
+    if (!this.quiet) return;
     if (this.loadAt !== null) {
       if (now < this.loadAt) return;
       this.loadAt = null;
       this.readAt = now;
       this.token += 1;
-      this.loading = {
-        token: this.token,
-        giveUpAt: now + 2 * this.timeoutFactor * this.limits.ringUpdateTimeoutMs,
-      };
+      const giveUpAt = now + 2 * this.timeoutFactor * this.limits.ringUpdateTimeoutMs;
+      this.loading = { token: this.token, giveUpAt };
       this.emit({ type: 'load', token: this.token });
       return;
     }
@@ -329,9 +331,8 @@ export class RingUpdater {
   private get appearsStale(): boolean {
     const { record, evidence } = this;
     if (record === null) return false;
-    return (
-      evidence.version > record.version || evidence.epoch > record.epochCounter || this.promisedSkipped !== ''
-    );
+    const isBehind = evidence.version > record.version || evidence.epoch > record.epochCounter;
+    return isBehind || this.promisedSkipped !== '';
   }
 
   private swapWaiting(start: RingRecord, now: number): void {
@@ -409,14 +410,9 @@ export class RingUpdater {
     if (this.staleReads < staleReadsMax || this.halted !== '' || record === null) return;
     if (this.staleReads === staleReadsMax) {
       const { version, epochCounter } = record;
-      const worker = this.promisedSkipped === '' ? evidence.where : this.promisedSkipped;
-      const fields = {
-        worker,
-        version,
-        epochCounter,
-        newestVersion: evidence.version,
-        newestEpoch: evidence.epoch,
-      };
+      const worker = this.promisedSkipped === '' ? evidence.worker : this.promisedSkipped;
+      const { version: newestVersion, epoch: newestEpoch } = evidence;
+      const fields = { worker, version, epochCounter, newestVersion, newestEpoch };
       this.emit({ type: 'note', message: 'the persisted ring is stale', fields });
     }
     this.outdated = record;
@@ -429,20 +425,4 @@ export class RingUpdater {
     this.halted = reason;
     this.emit({ type: 'stop', reason });
   }
-}
-
-/** Interface through which `RingUpdater` reads and updates the metadata that is persisted with the ring. */
-interface RingMetadataProvider {
-  inherit(metadata: RingMetadata | null): void;
-  buildMetadata(record: RingRecord): RingMetadata;
-  /**
-   * Starts a new cluster incarnation. Call it when the ring configuration is created or recovered.
-   *
-   * @param homes - IDs of other deployments in which the workers' local stores were last used.
-   * @param epochsAbove - See {@link RingMetadata.epochsAbove}.
-   */
-  startIncarnation(homes: readonly string[], epochsAbove: number): void;
-  saved(now: number): void;
-  /** Returns whether the worker's reports may be used to decide that the persisted ring is outdated. */
-  isEvidence(worker: WorkerRecord, record: RingRecord): boolean;
 }

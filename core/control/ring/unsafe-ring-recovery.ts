@@ -27,18 +27,16 @@ export function findRingRecoveryDataLoss(
   plan: RingRecoveryPlan,
   input: UnsafeRingRecoveryInput,
 ): UnconfirmedDataLoss | null {
-  const { ring, missing, uncertain: doubtful, holders, others } = plan;
+  const { ring, missing, uncertain, holders, others } = plan;
   if (ring === null || missing.length === 0) return null;
   const isAlive = (id: WorkerId) => input.workers.get(id)?.liveness === 'alive';
-  const isAmong = (list: readonly RingRecoveryResponse[]) => (id: WorkerId) =>
-    list.some((holder) => holder.id === id);
   const unreachable = missing.filter((id) => !isAlive(id));
-  const replaced = missing.filter((id) => isAlive(id) && isAmong(holders)(id));
-  const foreign = missing.filter((id) => isAlive(id) && isAmong(others)(id));
+  const replaced = missing.filter((id) => isAlive(id) && holders.some((holder) => holder.id === id));
+  const foreign = missing.filter((id) => isAlive(id) && others.some((other) => other.id === id));
   // A worker that is up but has not responded yet will still do so.
   if (unreachable.length + replaced.length + foreign.length < missing.length) return null;
   if (!unreachable.every((id) => isGone(id, input))) return null;
-  const partitions = doubtful.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
+  const partitions = uncertain.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
   const code = dataLossToken(input.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
   return { code, partitions, unreachable, replaced, stale: [], foreign };
 }

@@ -44,10 +44,9 @@ function listReconfigurations(view: PlannerInput, batches: readonly Reconfigurat
 function listRebuilds(view: PlannerInput): OperationSnapshot[] {
   const operations = new Map<WorkerId, OperationSnapshot>();
   view.record.partitions.forEach(({ learners }, partition) => {
+    const followers = servingPrimaryReport(view, partition)?.followers ?? [];
     for (const { id, storeId } of learners) {
-      const follower = servingPrimaryReport(view, partition)?.followers.find(
-        (entry) => entry.id === id && entry.storeId === storeId,
-      );
+      const follower = followers.find((entry) => entry.id === id && entry.storeId === storeId);
       const known = operations.get(id) ?? { ...noProgress, kind: 'copy', worker: id, partitions: 0 };
       operations.set(id, {
         ...known,

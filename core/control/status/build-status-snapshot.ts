@@ -46,9 +46,8 @@ export function buildStatusSnapshot(controllerView: ControllerView): ControlSnap
   );
   const ages = workers.map(({ id }) => {
     const worker = controllerView.workers.get(id);
-    return worker === undefined || worker.storeId === ''
-      ? null
-      : Math.round(controllerView.now - worker.lastSeenAt);
+    if (worker === undefined || worker.storeId === '') return null;
+    return Math.round(controllerView.now - worker.lastSeenAt);
   });
   return {
     head: buildSummary(controllerView, status, partitions),
@@ -66,15 +65,7 @@ function buildSummary(
 ): ControlSnapshot['head'] {
   const { ringVersion, epochCounter, partitionCount, replicationFactor, message, waitingFor } = status;
   const { clusterId } = controllerView.topology;
-  const head = {
-    clusterId,
-    ringVersion,
-    epochCounter,
-    partitionCount,
-    replicationFactor,
-    message,
-    waitingFor,
-  };
+  const head = { clusterId, ringVersion, epochCounter, partitionCount, replicationFactor };
   const has = (...states: PartitionSnapshot['state'][]) =>
     partitions.some((partition) => states.includes(partition.state));
   let condition: ClusterHealth = 'healthy';
@@ -84,7 +75,8 @@ function buildSummary(
   else if (has('under')) condition = 'repairing';
   else if (has('unreported')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';
-  return { ...head, condition, counts: status.partitions, ...overrideMessage(partitions, condition) };
+  const text = { message, waitingFor, ...overrideMessage(partitions, condition) };
+  return { ...head, ...text, condition, counts: status.partitions };
 }
 
 /** Overrides the status message where the snapshot has more specific information. */
@@ -117,20 +109,13 @@ function lagsOf(view: PlannerInput): Map<WorkerId, Lag> {
   for (const partition of view.record.partitions.keys()) {
     for (const { id, caughtUp, lag } of servingPrimaryReport(view, partition)?.followers ?? []) {
       const known = lags.get(id) ?? { behind: 0, entries: 0 };
-      lags.set(id, {
-        behind: known.behind + (caughtUp ? 0 : 1),
-        entries: Math.max(known.entries, lag),
-      });
+      lags.set(id, { behind: known.behind + (caughtUp ? 0 : 1), entries: Math.max(known.entries, lag) });
     }
   }
   return lags;
 }
 
-const unknownSafety: RestartSafetySnapshot = {
-  safe: false,
-  withoutQuorum: 0,
-  reason: 'its state is not known yet',
-};
+const unknownSafety = { safe: false, withoutQuorum: 0, reason: 'its state is not known yet' };
 
 function workerSnapshot(
   status: WorkerStatus,

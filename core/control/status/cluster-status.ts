@@ -24,33 +24,16 @@ import {
 } from '../planning/unsafe-recovery.js';
 import type { ControllerView } from './controller-view.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
-import type { WorkerState } from '../../status-snapshot/cluster-snapshot.js';
+import type { PartitionStateCounts, WorkerOverview } from '../../status-snapshot/cluster-snapshot.js';
 
-export interface WorkerStatus {
-  id: WorkerId;
-  url: string;
-  state: WorkerState;
-  zone: string;
+export interface WorkerStatus extends WorkerOverview {
   storeId: string;
-  bootCount: number;
   ringVersion: number;
-  primaries: number;
-  replicas: number;
-  learners: number;
-  diskFull: boolean;
   /** Quarantined local stores on this worker. */
   quarantine: QuarantineTotals;
 }
 
-export interface PartitionCounts {
-  total: number;
-  fullyReplicated: number;
-  underReplicated: number;
-  /** Unavailable partitions: too few of their workers are up, or no replica is eligible as primary. */
-  withoutQuorum: number;
-  /** Number of partitions with fewer than three replicas, regardless of the configured replication factor. */
-  lowReplicationFactor: number;
-  moving: number;
+export interface PartitionCounts extends PartitionStateCounts {
   /**
    * Number of under-replicated partitions that are merely waiting to be reported in sync after a handover or
    * voter replacement.
@@ -233,29 +216,20 @@ function withLossConfirmation(waitingFor: string | null, loss: DataLossStatus | 
   return waitingFor === null ? confirmation : `${waitingFor}; or ${confirmation}`;
 }
 
-function lossText({
-  code,
-  partitions,
-  unreachable: away,
-  replaced,
-  stale: older,
-  foreign,
-}: UnconfirmedDataLoss): string {
+function lossText({ code, partitions, unreachable, replaced, stale, foreign }: UnconfirmedDataLoss): string {
   const empty = partitions.filter(({ isEmpty }) => isEmpty).length;
   const describe = (names: readonly WorkerId[], what: string) =>
     names.length === 0 ? [] : [`${names.join(', ')} ${what}`];
   const causes = [
-    ...describe(away, 'unreachable: if their disks still exist, recover them instead'),
+    ...describe(unreachable, 'unreachable: if their disks still exist, recover them instead'),
     ...describe(replaced, 'on new disks'),
-    ...describe(older, 'on stale disks'),
+    ...describe(stale, 'on stale disks'),
     ...describe(foreign, 'on disks of another cluster'),
   ];
   const cause = causes.length === 0 ? 'disks lost acknowledged writes' : causes.join('; ');
   const emptyText = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would restart empty`;
-  return (
-    `writes to ${formatPartitionCount(partitions.length)} that are on no remaining disk would be lost${emptyText} (${cause}); ` +
-    `to confirm, use the token ${code}`
-  );
+  const lost = `writes to ${formatPartitionCount(partitions.length)} that are on no remaining disk`;
+  return `${lost} would be lost${emptyText} (${cause}); to confirm, use the token ${code}`;
 }
 
 function phaseOf(
@@ -270,11 +244,8 @@ function phaseOf(
     return { phase: 'starting', message: 'initializing', waitingFor: 'a primary for every partition' };
   }
   if (counts.withoutQuorum > 0) {
-    return {
-      phase: 'unavailable',
-      message: `${formatPartitionCount(counts.withoutQuorum)} without quorum`,
-      waitingFor: describeMissingQuorum(view, names),
-    };
+    const message = `${formatPartitionCount(counts.withoutQuorum)} without quorum`;
+    return { phase: 'unavailable', message, waitingFor: describeMissingQuorum(view, names) };
   }
   const lacking = counts.underReplicated - counts.settling;
   if (lacking > 0) {
@@ -315,15 +286,8 @@ export function buildClusterStatus(controllerView: ControllerView): ClusterStatu
   const unconfirmedDataLoss = lossStatus(findUnconfirmedDataLoss(view));
   summary.waitingFor = withLossConfirmation(summary.waitingFor, unconfirmedDataLoss);
   const topology = { ringVersion, epochCounter, partitionCount, replicationFactor };
-  const status = {
-    ...topology,
-    ...summary,
-    workers,
-    partitions,
-    unconfirmedDataLoss,
-    minRollbackVersion: minRollbackVersion(record),
-  };
-  return { ...status, ...rejectionsOf(view.workers) };
+  const status = { ...topology, ...summary, workers, partitions, unconfirmedDataLoss };
+  return { ...status, minRollbackVersion: minRollbackVersion(record), ...rejectionsOf(view.workers) };
 }
 
 /** Builds the status when there is no usable ring. */

@@ -9,68 +9,6 @@ import { ReconfigurationEventBatcher, type ReconfigurationEvent } from './reconf
 import { SettlingPartitionTracker } from './settling-partitions.js';
 import { reachesQuorum } from '../planning/reachability.js';
 
-export interface QuorumEvent {
-  message: string;
-  fields: { event: 'quorum_lost'; count: number; reason: string };
-}
-
-export class PartitionHealthTracker {
-  private readonly settling = new SettlingPartitionTracker();
-  private readonly unavailable = new UnavailablePartitionTracker();
-  private readonly outcomeEvents = new ReconfigurationEventBatcher();
-  private quorumEvents: QuorumEvent[] = [];
-  private withoutQuorum = 0;
-
-  /**
-   * Updates the health of all partitions. Call it in every planning pass.
-   *
-   * @param absent - The partitions that lack a majority, with the reason.
-   */
-  update(view: PlannerInput, absent: ReadonlyMap<number, string>): void {
-    this.settling.update(view);
-    this.unavailable.update(view);
-    const reasons = new Map(absent);
-    for (const partition of view.record.partitions.keys()) {
-      const reason = this.unavailableReason(partition, view.now);
-      if (reason !== '' && !reasons.has(partition)) reasons.set(partition, reason);
-    }
-    if (reasons.size > this.withoutQuorum) {
-      const [reason = ''] = reasons.values();
-      this.quorumEvents.push({
-        message: 'partitions without quorum',
-        fields: { event: 'quorum_lost', count: reasons.size, reason },
-      });
-    }
-    this.withoutQuorum = reasons.size;
-  }
-
-  taskEnded(outcome: ReconfigurationOutcome): void {
-    this.unavailable.taskEnded(outcome);
-    this.outcomeEvents.add(outcome);
-  }
-
-  isSettling(partition: number, now: number): boolean {
-    return this.settling.isSettling(partition, now);
-  }
-
-  isAboutToServe(partition: number, now: number): boolean {
-    return this.settling.isAboutToServe(partition, now);
-  }
-
-  unavailableReason(partition: number, now: number): string {
-    return this.unavailable.reasonOf(partition, now);
-  }
-
-  hasLostData(partition: number): boolean {
-    return this.unavailable.hasLostData(partition);
-  }
-
-  /** Returns the events to log since the last call. */
-  take(): (QuorumEvent | ReconfigurationEvent)[] {
-    return [...this.quorumEvents.splice(0), ...this.outcomeEvents.take()];
-  }
-}
-
 /**
  * Time for which a partition may be without a serving primary before it is reported as unavailable, in
  * milliseconds. A normal failover takes one to two seconds.
@@ -82,39 +20,55 @@ const failoverMs = 10_000;
  */
 const failedFailoverMs = 3_000;
 
-/**
- * Tracks partitions that are unavailable although enough of their workers are up: no replica is eligible as
- * primary, or the primary cannot reach a majority. Clients receive 503, so this is reported like a lost
- * quorum, except during a normal failover, which finishes before an administrator could react.
- */
-class UnavailablePartitionTracker {
-  private readonly since = new Map<number, number>();
+export class PartitionHealthTracker {
+  readonly settling = new SettlingPartitionTracker();
+  /** Time since which each partition has had no primary that can commit writes. */
+  private readonly unavailableSince = new Map<number, number>();
   /** Reason why the last reconfiguration of each partition failed. */
   private readonly failures = new Map<number, Pick<ReconfigurationOutcome, 'reason' | 'lostData'>>();
+  private readonly outcomeEvents = new ReconfigurationEventBatcher();
+  private readonly quorumEvents: ReconfigurationEvent[] = [];
+  private withoutQuorum = 0;
 
   /**
-   * Records which partitions currently have no primary that can commit writes. Call it in every planning
-   * pass.
+   * Updates the health of all partitions. Call it in every planning pass.
+   *
+   * @param absent - The partitions that lack a majority, with the reason.
    */
-  update(view: PlannerInput): void {
-    view.record.partitions.forEach((record, partition) => {
-      if (servingPrimaryReport(view, partition) === null || !reachesQuorum(view, record)) {
-        if (!this.since.has(partition)) this.since.set(partition, view.now);
-      } else {
-        this.since.delete(partition);
+  update(view: PlannerInput, absent: ReadonlyMap<number, string>): void {
+    this.settling.update(view);
+    const reasons = new Map(absent);
+    for (const [partition, record] of view.record.partitions.entries()) {
+      if (servingPrimaryReport(view, partition) !== null && reachesQuorum(view, record)) {
+        this.unavailableSince.delete(partition);
         this.failures.delete(partition);
-      }
-    });
+      } else if (!this.unavailableSince.has(partition)) this.unavailableSince.set(partition, view.now);
+      const reason = this.unavailableReason(partition, view.now);
+      if (reason !== '' && !reasons.has(partition)) reasons.set(partition, reason);
+    }
+    if (reasons.size > this.withoutQuorum) {
+      const [reason = ''] = reasons.values();
+      const fields = { event: 'quorum_lost', count: reasons.size, reason } as const;
+      this.quorumEvents.push({ message: 'partitions without quorum', fields });
+    }
+    this.withoutQuorum = reasons.size;
   }
 
-  taskEnded({ task, done, reason, lostData }: ReconfigurationOutcome): void {
-    if (done) this.failures.delete(task.partition);
-    else this.failures.set(task.partition, { reason, lostData });
+  taskEnded(outcome: ReconfigurationOutcome): void {
+    if (outcome.done) this.failures.delete(outcome.task.partition);
+    else this.failures.set(outcome.task.partition, outcome);
+    this.outcomeEvents.add(outcome);
   }
 
-  /** Returns why the partition is unavailable, or '' if it is available or may still be failing over. */
-  reasonOf(partition: number, now: number): string {
-    const forMs = now - (this.since.get(partition) ?? now);
+  /**
+   * Returns why the partition is unavailable, or '' if it is available or may still be failing over.
+   *
+   * A partition can be unavailable although enough of its workers are up: no replica is eligible as primary,
+   * or the primary cannot reach a majority. Clients receive 503, so this is reported like a lost quorum,
+   * except during a normal failover, which finishes before an administrator could react.
+   */
+  unavailableReason(partition: number, now: number): string {
+    const forMs = now - (this.unavailableSince.get(partition) ?? now);
     const failure = this.failures.get(partition);
     if (forMs < (failure === undefined ? failoverMs : failedFailoverMs)) return '';
     return failure?.reason ?? 'its primary is not serving or cannot reach a quorum';
@@ -122,5 +76,10 @@ class UnavailablePartitionTracker {
 
   hasLostData(partition: number): boolean {
     return this.failures.get(partition)?.lostData === true;
+  }
+
+  /** Returns the events to log since the last call. */
+  take(): ReconfigurationEvent[] {
+    return [...this.quorumEvents.splice(0), ...this.outcomeEvents.take()];
   }
 }

@@ -39,15 +39,9 @@ export class ReconfigurationEventBatcher {
         epoch,
         tookMs: Math.round(tookMs),
       };
-      if (done)
-        return {
-          message: 'partitions reconfigured',
-          fields: { event: 'partitions_reconfigured', ...fields },
-        };
-      return {
-        message: 'reconfiguration failed',
-        fields: { event: 'reconfiguration_failed', ...fields, reason },
-      };
+      const message = done ? 'partitions reconfigured' : 'reconfiguration failed';
+      if (done) return { message, fields: { event: 'partitions_reconfigured', ...fields } };
+      return { message, fields: { event: 'reconfiguration_failed', ...fields, reason } };
     });
     this.groups.clear();
     return events;

@@ -11,13 +11,8 @@ import type {
 } from '../reconfiguration-task.js';
 import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
 
-export const reconfigurationKinds = [
-  'first',
-  'failover',
-  'move',
-  'replace',
-] as const satisfies readonly ReconfigurationKind[];
-const runsMax = 1_024;
+export const reconfigurationKinds: readonly ReconfigurationKind[] = ['first', 'failover', 'move', 'replace'];
+const maxEndedBoots = 1_024;
 const msPerSecond = 1_000;
 
 interface EndedBoot {
@@ -46,7 +41,7 @@ export class ControllerStats {
   private readonly downSince = new Map<number, number>();
 
   connectionClosed({ id, storeId, bootCount }: WorkerRecord, now: number): void {
-    if (this.ended.size >= runsMax) this.ended.clear();
+    if (this.ended.size >= maxEndedBoots) this.ended.clear();
     this.ended.set(id, { storeId, bootCount, at: now });
   }
 

@@ -31,7 +31,7 @@ const relaysMax = 2;
  * Time that the remaining workers are given to respond when the controller regains contact after losing it
  * with all workers, in milliseconds.
  */
-const lateMs = 1_500;
+const regainedContactGraceMs = 1_500;
 
 export class FailureDetector {
   private readonly suspicions = new Map<WorkerId, Suspicion>();
@@ -72,7 +72,7 @@ export class FailureDetector {
     if (!this.isIsolated) return;
     this.isIsolated = false;
     for (const other of this.workers.all()) {
-      if (other.graceUntil === Infinity) other.graceUntil = now + lateMs;
+      if (other.graceUntil === Infinity) other.graceUntil = now + regainedContactGraceMs;
     }
   }
 
@@ -142,13 +142,9 @@ export class FailureDetector {
 
   /** Returns up to `relaysMax` live workers that report a connection to this worker. */
   private relays(worker: WorkerRecord): WorkerId[] {
-    const ids: WorkerId[] = [];
-    for (const other of this.workers.all()) {
-      if (ids.length >= relaysMax) break;
-      if (other.id === worker.id || !other.connected || other.liveness !== 'alive') continue;
-      if (other.peers.get(worker.id)?.connected === true) ids.push(other.id);
-    }
-    return ids;
+    const live = this.workers.all().filter(({ connected, liveness }) => connected && liveness === 'alive');
+    const relays = live.filter(({ id, peers }) => id !== worker.id && peers.get(worker.id) === true);
+    return relays.slice(0, relaysMax).map(({ id }) => id);
   }
 
   private hasRecentContact(worker: WorkerRecord, now: number): boolean {
@@ -170,10 +166,9 @@ export class FailureDetector {
     let complaints = 0;
     for (const other of this.workers.all()) {
       if (other.id === worker.id || other.liveness !== 'alive') continue;
-      const view = other.peers.get(worker.id);
-      if (view === undefined) continue;
-      if (view.connected) return false;
-      complaints += 1;
+      const isConnected = other.peers.get(worker.id);
+      if (isConnected === true) return false;
+      if (isConnected === false) complaints += 1;
     }
     return complaints >= 2 && now - worker.lastSeenAt > this.limits.heartbeatIntervalMs;
   }

@@ -4,7 +4,6 @@
  * vote only after a controller that has read the ring since the store was opened has checked it against this
  * state.
  */
-import type { LogFields } from '../../log-event.js';
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { EffectEmitter } from '../control-event.js';
 import { detectStaleDisk, retiringPrefix } from '../../protocol/model/boot-history.js';
@@ -38,7 +37,7 @@ export class LocalStoreRegistry {
    * Whether the list of the cluster's deployment IDs is known to be complete. That is the case once the ring
    * metadata has been read or written.
    */
-  private knowsHomes = false;
+  private knowsDeployments = false;
   /**
    * ID of the cluster incarnation. It changes when the ring configuration is created or recovered, or is
    * moved to a new deployment. It is '' until the ring metadata is first read or written.
@@ -64,7 +63,7 @@ export class LocalStoreRegistry {
   inherit(metadata: RingMetadata | null): void {
     this.life = metadata?.life ?? this.life;
     this.epochsAbove = metadata?.epochsAbove ?? this.epochsAbove;
-    this.knowsHomes ||= metadata !== null;
+    this.knowsDeployments ||= metadata !== null;
     for (const loss of metadata?.losses ?? []) this.losses.set(loss.partition, loss);
     for (const home of metadata?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
     for (const store of metadata?.stores ?? []) {
@@ -88,15 +87,17 @@ export class LocalStoreRegistry {
   /** Returns the metadata to persist with the next change of the ring. */
   buildMetadata({ version, partitions }: RingRecord): RingMetadata {
     partitions.forEach((partition, index) => this.recordLoss(index, partition));
-    const isNewHome = this.home !== '' && !this.homes.includes(this.home);
-    if (isNewHome) this.homes.push(this.home);
-    if (isNewHome || this.life === '') this.life = `${this.controller}-${version}`;
+    const isNewDeployment = this.home !== '' && !this.homes.includes(this.home);
+    if (isNewDeployment) this.homes.push(this.home);
+    if (isNewDeployment || this.life === '') this.life = `${this.controller}-${version}`;
     const stores = this.stores.map((store) => ({ ...store }));
     const { life, epochsAbove } = this;
     const metadata = { life, epochsAbove, homes: [...this.homes], stores };
-    return this.hasLoss
-      ? { ...metadata, losses: [...this.losses.values()].slice(-maxRecordedDataLosses) }
-      : metadata;
+    return this.hasLoss ? { ...metadata, losses: this.recentLosses() } : metadata;
+  }
+
+  private recentLosses(): ConfirmedDataLoss[] {
+    return [...this.losses.values()].slice(-maxRecordedDataLosses);
   }
 
   /**
@@ -122,7 +123,7 @@ export class LocalStoreRegistry {
   }
 
   saved(now: number): void {
-    this.knowsHomes = true;
+    this.knowsDeployments = true;
     this.isSaved = true;
     this.savedAt = now;
   }
@@ -164,41 +165,27 @@ export class LocalStoreRegistry {
     for (const worker of this.workers.all()) {
       const { store } = worker;
       worker.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(worker, store.report, record);
-      if (
-        store === null ||
-        store.report.votes ||
-        store.report.distrustReason !== '' ||
-        readAt < store.lastSeenAt
-      )
-        continue;
+      if (store === null || store.report.votes || store.report.distrustReason !== '') continue;
+      if (readAt < store.lastSeenAt) continue;
       // Wait until an unknown store has reported all its replicas.
       if (!worker.complete && this.isUnknownStore(worker.id, worker.storeId, record)) continue;
       // If the ring is a stale copy, a store that was added later also looks like a leftover.
       if (this.isLeftOver(worker, record) && !isConfirmedByVoters(record, this.workers)) continue;
-      if (worker.distrustReason === '') {
-        worker.distrustReason = this.findDistrustReason(worker, store.report, record);
-        if (worker.distrustReason === '') this.rememberReported(worker.id, store.report);
-        else
-          this.logEvent('local store is not eligible to vote', {
-            event: 'vote_suspended',
-            worker: worker.id,
-            reason: worker.distrustReason,
-          });
-      }
+      if (worker.distrustReason === '') this.verify(worker, store.report, record);
+      worker.isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
       const { storeId, runId } = store.report;
-      const isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
-      worker.isOfAnotherCluster = isOfAnotherCluster;
-      const losses = [...this.losses.values()].slice(-maxRecordedDataLosses);
-      const request = {
-        type: 'compared',
-        storeId,
-        runId,
-        distrustReason: worker.distrustReason,
-        isOfAnotherCluster,
-        losses,
-      } as const;
-      this.emit({ type: 'send', worker: worker.id, via: null, request });
+      const { distrustReason, isOfAnotherCluster } = worker;
+      const result = { storeId, runId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
+      this.emit({ type: 'send', worker: worker.id, via: null, request: { type: 'compared', ...result } });
     }
+  }
+
+  /** Checks a worker's local store, and records either its boot or the reason why it is not trusted. */
+  private verify(worker: WorkerRecord, report: StoreReport, record: RingRecord): void {
+    worker.distrustReason = this.findDistrustReason(worker, report, record);
+    if (worker.distrustReason === '') return this.rememberReported(worker.id, report);
+    const fields = { event: 'vote_suspended', worker: worker.id, reason: worker.distrustReason } as const;
+    this.emit({ type: 'note', message: 'local store is not eligible to vote', fields });
   }
 
   /**
@@ -227,7 +214,7 @@ export class LocalStoreRegistry {
   private findDistrustReason(worker: WorkerRecord, report: StoreReport, record: RingRecord): string {
     const { id } = worker;
     const { storeId, home, runs } = report;
-    if (!this.isOurs(home)) return 'it belongs to a clone of this cluster';
+    if (!this.isOwnDeployment(home)) return 'it belongs to a clone of this cluster';
     if (home !== '' && home !== this.home && !this.homes.includes(home)) this.homes.unshift(home);
     const known = this.find(id, storeId);
     if (this.isLeftOver(worker, record)) return 'it was left over from an earlier cluster';
@@ -252,20 +239,17 @@ export class LocalStoreRegistry {
    * Returns whether an untrusted local store comes from another cluster, in which case it may have data that
    * this cluster lacks.
    */
-  private isOfAnotherCluster(
-    { id, distrustReason }: WorkerRecord,
-    { storeId, home }: StoreReport,
-    record: RingRecord,
-  ): boolean {
-    return distrustReason !== '' && (!this.isOurs(home) || this.isUnknownStore(id, storeId, record));
+  private isOfAnotherCluster(worker: WorkerRecord, report: StoreReport, record: RingRecord): boolean {
+    if (worker.distrustReason === '') return false;
+    return !this.isOwnDeployment(report.home) || this.isUnknownStore(worker.id, report.storeId, record);
   }
 
   /**
    * Returns whether this cluster runs or has run in the deployment with this ID. Returns true for every ID if
    * the ring metadata, which lists those deployments, was lost.
    */
-  private isOurs(home: string): boolean {
-    if (!this.knowsHomes || !isRuleEnabled('vote-needs-known-deployment')) return true;
+  private isOwnDeployment(home: string): boolean {
+    if (!this.knowsDeployments || !isRuleEnabled('vote-needs-known-deployment')) return true;
     return home === '' || home === this.home || this.homes.includes(home);
   }
 
@@ -278,7 +262,7 @@ export class LocalStoreRegistry {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
     // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
     if (runId === '') return true;
-    return store !== null && this.isOurs(store.report.home);
+    return store !== null && this.isOwnDeployment(store.report.home);
   }
 
   private find(id: string, storeId: string): KnownLocalStore | undefined {
@@ -290,10 +274,6 @@ export class LocalStoreRegistry {
     const surplus = others.filter(({ id }) => id === store.id).slice(0, 1 - storesMax);
     this.stores = [...others.filter((other) => !surplus.includes(other)), store];
     this.isSaved = false;
-  }
-
-  private logEvent(message: string, fields: LogFields): void {
-    this.emit({ type: 'note', message, fields });
   }
 }
 
@@ -310,7 +290,6 @@ function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): bool
 }
 
 function isNewer(store: KnownLocalStore, known: KnownLocalStore): boolean {
-  return (
-    store.bootCount > known.bootCount || (store.runId === known.runId && store.position > known.position)
-  );
+  if (store.bootCount > known.bootCount) return true;
+  return store.runId === known.runId && store.position > known.position;
 }

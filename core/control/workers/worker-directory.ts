@@ -10,10 +10,6 @@ import type { ExpectedWorker } from '../control-event.js';
 /** The failure detector's verdict. `unknown` means that no message has been received yet. */
 export type Liveness = 'unknown' | 'alive' | 'suspected' | 'dead';
 
-export interface PeerConnectivity {
-  connected: boolean;
-}
-
 export interface WorkerRecord {
   readonly id: WorkerId;
   expected: ExpectedWorker | null;
@@ -45,7 +41,8 @@ export interface WorkerRecord {
   completeReports: number;
   reportRequestedAt: number;
   replicas: Map<number, ReplicaReport>;
-  peers: Map<WorkerId, PeerConnectivity>;
+  /** For each other worker that this worker has reported on, whether it is connected to that worker. */
+  peers: Map<WorkerId, boolean>;
   /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
   peersAt: number;
   /**
@@ -83,6 +80,27 @@ export interface WorkerRecord {
   graceUntil: number;
 }
 
+/** Returns the initial values of the fields that describe one worker process, and are reset on a restart. */
+function initialBootState() {
+  return {
+    runId: '',
+    ringVersion: 0,
+    access: null,
+    accessSentAt: -Infinity,
+    rejectedConfiguration: [],
+    complete: false,
+    compared: false,
+    replicas: new Map<number, ReplicaReport>(),
+    peers: new Map<WorkerId, boolean>(),
+    store: null,
+    distrustReason: '',
+    retirement: '',
+    isOfAnotherCluster: false,
+    leaving: false,
+    diskFull: false,
+  } satisfies Partial<WorkerRecord>;
+}
+
 function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
   return {
     id,
@@ -91,26 +109,12 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
     via: null,
     storeId: '',
     bootCount: 0,
-    runId: '',
+    ...initialBootState(),
     lastSeenAt: now,
-    ringVersion: 0,
     ringSentAt: -Infinity,
-    access: null,
-    accessSentAt: -Infinity,
-    rejectedConfiguration: [],
-    complete: false,
-    compared: false,
     completeReports: 0,
     reportRequestedAt: -Infinity,
-    replicas: new Map(),
-    peers: new Map(),
     peersAt: -Infinity,
-    store: null,
-    distrustReason: '',
-    retirement: '',
-    isOfAnotherCluster: false,
-    leaving: false,
-    diskFull: false,
     diskFullSince: -Infinity,
     liveness: 'unknown',
     deadAt: null,
@@ -158,9 +162,9 @@ export class WorkerDirectory {
    * Removes the workers that are not expected in the cluster, not connected, and not members of the ring
    * configuration.
    */
-  prune(isNamed: (id: WorkerId) => boolean): void {
+  prune(isMember: (id: WorkerId) => boolean): void {
     for (const worker of this.workers.values()) {
-      if (worker.expected === null && !worker.connected && !isNamed(worker.id))
+      if (worker.expected === null && !worker.connected && !isMember(worker.id))
         this.workers.delete(worker.id);
     }
   }
@@ -180,23 +184,7 @@ export function isFromCurrentBoot(worker: WorkerRecord, storeId: string, bootCou
  */
 export function recordWorkerIdentity(worker: WorkerRecord, storeId: string, bootCount: number): void {
   if (worker.storeId === storeId && worker.bootCount === bootCount) return;
-  worker.storeId = storeId;
-  worker.bootCount = bootCount;
-  worker.runId = '';
-  worker.complete = false;
-  worker.compared = false;
-  worker.replicas = new Map();
-  worker.peers = new Map();
-  worker.ringVersion = 0;
-  worker.access = null;
-  worker.accessSentAt = -Infinity;
-  worker.rejectedConfiguration = [];
-  worker.store = null;
-  worker.distrustReason = '';
-  worker.retirement = '';
-  worker.isOfAnotherCluster = false;
-  worker.leaving = false;
-  worker.diskFull = false;
+  Object.assign(worker, { storeId, bootCount }, initialBootState());
 }
 
 /** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */
@@ -231,9 +219,8 @@ export function mergeHeartbeat(
   worker.leaving = heartbeat.leaving;
   if (heartbeat.diskFull && !worker.diskFull) worker.diskFullSince = now;
   worker.diskFull = heartbeat.diskFull;
-  const peers = new Map<WorkerId, PeerConnectivity>();
-  for (const { id, connected } of heartbeat.peers) peers.set(id, { connected });
-  const peersChanged = [...peers].some(([id, view]) => worker.peers.get(id)?.connected !== view.connected);
+  const peers = new Map(heartbeat.peers.map(({ id, connected }) => [id, connected]));
+  const peersChanged = [...peers].some(([id, connected]) => worker.peers.get(id) !== connected);
   worker.peers = peers;
   worker.peersAt = now;
   const replicasChanged = heartbeat.replicas.length > 0 || heartbeat.deleted.length > 0;
@@ -260,12 +247,8 @@ export function arePromisesChecked(worker: WorkerRecord | undefined, { storeId }
 
 /** Returns whether the worker can take on a role: it is alive, is staying and has free disk space. */
 export function isEligibleForRole(worker: WorkerRecord | undefined): boolean {
-  return (
-    worker?.liveness === 'alive' &&
-    !worker.leaving &&
-    !worker.diskFull &&
-    worker.expected?.desiredState === 'stay'
-  );
+  if (worker?.liveness !== 'alive') return false;
+  return !worker.leaving && !worker.diskFull && worker.expected?.desiredState === 'stay';
 }
 
 /**

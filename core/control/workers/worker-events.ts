@@ -47,12 +47,9 @@ export class WorkerEventHandler {
     const { id: worker, deadAt } = workerRecord;
     const isRecovered = isBackFromFailure(workerRecord, this.components.updater.record);
     this.components.detector.handleContact(workerRecord, via, now);
-    if (isRecovered)
-      this.components.logEvent('worker recovered', {
-        event: 'worker_recovered',
-        worker,
-        downMs: Math.round(now - (deadAt ?? now)),
-      });
+    if (!isRecovered) return;
+    const downMs = Math.round(now - (deadAt ?? now));
+    this.components.logEvent('worker recovered', { event: 'worker_recovered', worker, downMs });
   }
 
   disconnected(id: WorkerId, now: number): void {

@@ -15,7 +15,7 @@ import type { BackupWriterCommand } from '../../../node/backup/snapshot/backup-i
 import { BackupWriter } from '../../../node/backup/snapshot/backup-writer.js';
 import { BackupSession, type BackupReplicas } from '../../../node/backup/snapshot/backup-session.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { entry, type EntryFields } from './entries.js';
@@ -43,7 +43,7 @@ export class BackupHarness implements BackupReplicas {
    */
   constructor(fileBytes?: number, recipients: readonly string[] = [], bucket?: BackupTarget) {
     const target = bucket ?? new DirectoryTarget(path.join(this.directory, 'backups'));
-    this.target = new EncryptedTarget(target, loadBackupKeys(recipients, {}));
+    this.target = withBackupKeys(target, loadBackupKeys(recipients, {}));
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: BackupWriter = new BackupWriter({
       ...{ location: place, worker: 'w', tablePath: this.tablePath, target: this.target, attempt: 'abc123' },

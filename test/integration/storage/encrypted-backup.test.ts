@@ -5,7 +5,7 @@ import { afterEach, expect, it } from '@jest/globals';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { findBackups } from '../../support/backup-listing.js';
-import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
@@ -37,7 +37,7 @@ async function encryptedBackup(): Promise<BackupHarness> {
 
 /** Returns the same target, opened with the given private key. */
 function seenWith(source: BackupHarness, identity: string): BackupTarget {
-  return new EncryptedTarget(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
+  return withBackupKeys(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
 }
 
 it('an encrypted backup can be decrypted with a private key given as text, as a file or as a mounted Secret', async () => {

@@ -10,7 +10,7 @@ import { entryContent } from '../../../core/protocol/wire/entry.js';
 import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { DownloadedFiles } from '../../../backup/read/downloaded-files.js';
-import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import type { BackupHarness } from './backup-harness.js';
@@ -89,10 +89,7 @@ it('the log archive is encrypted with the same key as full backups', async () =>
   expect(files.filter((name) => name.includes('/log/')).length).toBeGreaterThan(3);
   for (const name of files)
     expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users|Ada|Grace/);
-  const reading = new EncryptedTarget(
-    source.target,
-    loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }),
-  );
+  const reading = withBackupKeys(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
   expect(await logged.restored(0, at, reading)).toEqual({ 'users/42': '1 Ada', 'users/43': '2 Grace' });
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });

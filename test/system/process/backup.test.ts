@@ -9,7 +9,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { listBackups } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { EncryptedTarget, loadBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
 import { toImportRows } from '../../../backup/read/import-rows.js';
 import { ProcessCluster } from './cluster.js';
 
@@ -64,7 +64,7 @@ class Writer {
 }
 
 async function rowsIn(place: string): Promise<Map<number, string>> {
-  const target = new EncryptedTarget(
+  const target = withBackupKeys(
     new DirectoryTarget(place),
     loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
@@ -166,7 +166,7 @@ it('restoring a key from a backup does not revive it if its TTL has run out sinc
   const before = await secondsLeft();
   expect((await kvorum('backup', '--to', place, '--controller', cluster.controller)).code).toBe(0);
 
-  const target = new EncryptedTarget(
+  const target = withBackupKeys(
     new DirectoryTarget(place),
     loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );

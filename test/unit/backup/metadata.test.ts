@@ -7,13 +7,8 @@ import {
   parseRestorePoint,
   type RestorePoint,
 } from '../../../core/backup/restore-point.js';
-import {
-  InvalidMetadataError,
-  encodeManifest,
-  parseManifest,
-  type Manifest,
-} from '../../../core/backup/manifest.js';
-import { encodeMetadata } from '../../../core/backup/metadata.js';
+import { encodeManifest, parseManifest, type Manifest } from '../../../core/backup/manifest.js';
+import { encodeMetadata, InvalidMetadataError } from '../../../core/backup/metadata.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import { sha256Hex, TargetError, type BackupTarget } from '../../../backup/targets/target.js';

@@ -8,7 +8,8 @@ import {
   parseRestorePointFileName,
   timelineDirectory,
 } from '../../../core/backup/target-layout.js';
-import { InvalidMetadataError, parseManifest } from '../../../core/backup/manifest.js';
+import { parseManifest } from '../../../core/backup/manifest.js';
+import { InvalidMetadataError } from '../../../core/backup/metadata.js';
 import { describeTarget, parseTarget, validateTargetSpec } from '../../../core/backup/target-spec.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 

@@ -94,13 +94,13 @@ export class PlannerFixture {
 
   cut(id: string, ...others: string[]): void {
     for (const other of others) {
-      this.worker(id).peers.set(other, { connected: false });
-      this.worker(other).peers.set(id, { connected: false });
+      this.worker(id).peers.set(other, false);
+      this.worker(other).peers.set(id, false);
     }
   }
 
   connect(id: string, other: string): void {
-    this.worker(id).peers.set(other, { connected: true });
+    this.worker(id).peers.set(other, true);
   }
 
   view(): PlannerInput {
