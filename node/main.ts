@@ -4,7 +4,7 @@
  * the adapters for the ports.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readWorkerConfiguration, type WorkerConfiguration } from './config.js';
+import { readWorkerConfiguration } from './config.js';
 import { createAuthorizer } from './rest/auth/create-authorizer.js';
 import { createApi, type Api } from './rest/api.js';
 import { createClientTls } from './rest/server/client-tls.js';
@@ -92,7 +92,7 @@ const fileLockMessages = {
 };
 
 const configuration = readWorkerConfiguration();
-const { id, values, limits } = configuration;
+const { id, clusterId, dataDir, values, limits } = configuration;
 const logCounts = createLogCounts();
 const { logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: id }, counts: logCounts });
@@ -101,10 +101,10 @@ exitOnUncaughtError(logger);
 if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
 exportDecryptionKey(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
-const policyFile = values.accessPolicyFile === '' ? new PolicyFile(configuration.dataDir, logger) : undefined;
+const policyFile = values.accessPolicyFile === '' ? new PolicyFile(dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
 try {
-  await run(configuration);
+  await run();
 } catch (error) {
   if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.isTransient);
   if (error instanceof DataDirectoryLockedError) await exitWithStartupError(logger, error.message, true);
@@ -114,9 +114,9 @@ try {
   process.exit(failureExitCode);
 }
 
-async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> {
-  for (const warning of warnings) logger.warn('setting ignored', { warning });
-  prepareDataDirectory(configuration.dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
+async function run(): Promise<void> {
+  for (const warning of configuration.warnings) logger.warn('setting ignored', { warning });
+  prepareDataDirectory(dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
   const endOfTick = new EndOfTickScheduler();
@@ -125,7 +125,7 @@ async function run({ clusterId, warnings }: WorkerConfiguration): Promise<void> 
   const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
   const tracer = await startWorkerTracer();
   const onCorruption = (partition: number | null): void => worker.foundCorruption(partition);
-  const store = await openStore(configuration, runId, endOfTick, onCorruption);
+  const store = await openStore(runId, endOfTick, onCorruption);
   const { storeId, bootCount } = store.recovered;
   const streamMetrics = new StreamMetrics(metrics);
   const streams = {
@@ -232,7 +232,6 @@ async function serve(
   });
   worker.onBeforeCut(() => gateway.checkpointClocks());
   const latency = new LatencyHistory();
-  const { dataDir } = configuration;
   const sources = {
     id,
     worker,
@@ -275,7 +274,7 @@ async function serve(
   }
   worker.start();
   ticker.start();
-  monitorFreeSpace(configuration.dataDir, worker, store);
+  monitorFreeSpace(dataDir, worker, store);
   const { storeId, bootCount, replicas } = store.recovered;
   const found = { storeId, bootCount, replicas: replicas.length };
   logger.info('worker started', { host, port, peerPort, pid: process.pid, ...found });
@@ -287,7 +286,6 @@ async function serve(
  * creates an empty store, which is then rebuilt from other workers.
  */
 async function openStore(
-  { clusterId, dataDir }: WorkerConfiguration,
   runId: string,
   endOfTick: EndOfTickScheduler,
   onCorruption: (partition: number | null) => void,
@@ -322,12 +320,15 @@ async function openStore(
       event: 'corruption_detected',
       reason: error.message,
     });
-    logger.error('local store quarantined', {
-      event: 'store_quarantined',
-      files: quarantineLocalStore(dataDir, clusterId, id),
-    });
+    quarantine();
     return open();
   }
+}
+
+/** Takes this worker's database files out of use by renaming them, and logs their new names. */
+function quarantine(kind?: QuarantineKind): void {
+  const files = quarantineLocalStore(dataDir, clusterId, id, kind);
+  logger.error('local store quarantined', { event: 'store_quarantined', files });
 }
 
 /**
@@ -335,7 +336,7 @@ async function openStore(
  * controller repeats the delete command.
  */
 async function deleteQuarantined(number: number): Promise<void> {
-  await deleteQuarantinedStore(configuration.dataDir, number).catch((error: unknown) =>
+  await deleteQuarantinedStore(dataDir, number).catch((error: unknown) =>
     logger.warn('failed to delete quarantined files', { number, ...errorLogFields(error) }),
   );
 }
@@ -348,11 +349,7 @@ async function quarantineAndExit(store: LocalStore, reason: string, kind: Quaran
   await store
     .close()
     .catch((error: unknown) => logger.warn('failed to close the local store', errorLogFields(error)));
-  const { dataDir, clusterId } = configuration;
-  logger.error('local store quarantined', {
-    event: 'store_quarantined',
-    files: quarantineLocalStore(dataDir, clusterId, id, kind),
-  });
+  quarantine(kind);
   process.exit(failureExitCode);
 }
 

@@ -2,7 +2,7 @@
  * REST API metrics. Requests only increment counters, which are converted to series when metrics are scraped.
  */
 import { BucketHistogram, latencyBuckets } from '../../core/histogram.js';
-import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../core/protocol/model/operation.js';
+import type { NotAppliedReason } from '../../core/protocol/model/operation.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import type { CoordinatorCounts } from '../cluster/coordinator/coordinator-options.js';
 import {
@@ -11,6 +11,7 @@ import {
   statusCodeClasses,
   type failureReasons,
 } from '../telemetry/metrics/worker-metrics.js';
+import type { StoreFailure } from '../service/store-operations.js';
 
 type FailureReason = (typeof failureReasons)[number];
 
@@ -25,44 +26,55 @@ const failureLabels: Record<NotAppliedReason, FailureReason | null> = {
   idempotencyConflict: null,
 };
 
+const methods = [...requestMethods, 'other'] as const;
+const statusMax = 600;
+
 export class ApiMetrics {
-  private readonly requests = new RequestCounts();
+  /**
+   * Request counts by method and status. They are kept in a flat array, because incrementing a labeled
+   * counter costs more than parsing the request.
+   */
+  private readonly requests = new Float64Array(methods.length * statusMax);
   private readonly seconds = requestMethods.map(() =>
     statusCodeClasses.map(() => new BucketHistogram(latencyBuckets)),
   );
   private readonly failures = { read: new Map<string, number>(), write: new Map<string, number>() };
 
   constructor(private readonly metrics: Metrics) {
-    metrics.total(requestMetrics.requests, () =>
-      this.requests.all().map(({ method, code, count }) => [{ method, code }, count] as const),
-    );
+    metrics.total(requestMetrics.requests, () => this.requestCounts());
     metrics.histogram(requestMetrics.requestSeconds, () => this.distributions());
     metrics.total(requestMetrics.failures, () => this.failureCounts());
   }
 
   /** Counts a request without recording its latency. Used for rejected requests and long polls. */
   count(method: string, status: number): void {
-    this.requests.count(method, status);
+    const index = methods.indexOf(method as (typeof methods)[number]);
+    const at = (index < 0 ? methods.length - 1 : index) * statusMax + status;
+    this.requests[at] = (this.requests[at] ?? 0) + 1;
   }
 
   /** Counts a request and records `tookMs`, measured from when the request was fully received. */
   observe(method: string, status: number, tookMs: number): void {
     if (!this.metrics.enabled) return;
-    this.requests.count(method, status);
+    this.count(method, status);
     const row = requestMethods.indexOf(method as (typeof requestMethods)[number]);
     this.seconds[row]?.[Math.floor(status / 100) - 2]?.record(tookMs / 1_000);
   }
 
-  /**
-   * Counts a failed read or write: one that was not applied, or whose result is unknown. Other outcomes are
-   * ignored.
-   */
-  outcome(operation: 'read' | 'write', outcome: WriteOutcome | ReadOutcome): void {
-    if (outcome.type !== 'notApplied' && outcome.type !== 'unknown') return;
+  /** Counts a failed read or write: one that was not applied, or whose result is unknown. */
+  outcome(operation: 'read' | 'write', outcome: StoreFailure): void {
     const reason = outcome.type === 'unknown' ? 'outcome_unknown' : failureLabels[outcome.reason];
     if (reason === null) return;
     const counts = this.failures[operation];
     counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  }
+
+  private *requestCounts() {
+    for (const [at, count] of this.requests.entries()) {
+      if (count === 0) continue;
+      const method = methods[Math.floor(at / statusMax)] ?? 'other';
+      yield [{ method, code: String(at % statusMax) }, count] as const;
+    }
   }
 
   private *distributions() {
@@ -92,43 +104,4 @@ export function registerGatewayMetrics(
   metrics.total(requestMetrics.retries, () => counts.retried);
   metrics.total(requestMetrics.overloaded, () => counts.overloaded);
   metrics.total(requestMetrics.timeouts, () => counts.timedOut);
-}
-
-const methods = [...requestMethods, 'other'] as const;
-const statusMax = 600;
-
-interface RequestCount {
-  method: string;
-  /** HTTP status, as a label. */
-  code: string;
-  count: number;
-}
-
-/**
- * Counts requests by method and status in a flat array, because a labeled counter costs more than parsing the
- * request.
- */
-class RequestCounts {
-  private readonly counts = new Float64Array(methods.length * statusMax);
-
-  count(method: string, status: number): void {
-    const index = methods.indexOf(method as (typeof methods)[number]);
-    const row = index < 0 ? methods.length - 1 : index;
-    const at = row * statusMax + status;
-    this.counts[at] = (this.counts[at] ?? 0) + 1;
-  }
-
-  /** Returns all non-zero counts since process start. */
-  all(): RequestCount[] {
-    const found: RequestCount[] = [];
-    this.counts.forEach((count, at) => {
-      if (count === 0) return;
-      found.push({
-        method: methods[Math.floor(at / statusMax)] ?? 'other',
-        code: String(at % statusMax),
-        count,
-      });
-    });
-    return found;
-  }
 }

@@ -4,9 +4,6 @@
  * responses.
  */
 import { KvorumError } from '../../core/errors.js';
-import type { Limits } from '../../core/limits.js';
-import type { Clock } from '../../platform/time/clock.js';
-import type { ApiMetrics } from './api-metrics.js';
 import type { ApiRequest } from './request-types.js';
 import { BatchEndpoint } from './routes/batch-endpoint.js';
 import {
@@ -17,28 +14,19 @@ import {
   transactionOperations,
   watchOperations,
 } from './openapi/multi-key-operations.js';
-import { TransactionEndpoint } from './routes/transaction-endpoint.js';
+import { transactionEndpoint } from './routes/transaction-endpoint.js';
 import { keyOperations } from './openapi/key-operations.js';
 import { claimOperations, redriveOperations } from './openapi/queues.js';
 import { keyPathParameter, keyQueryParameter } from './openapi/components.js';
-import { bodyTooLargeError, type Endpoint } from './endpoint.js';
+import { bodyTooLargeError, type Endpoint, type DataServices } from './endpoint.js';
 import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
-import { HistoryEndpoint } from './routes/history-endpoint.js';
-import { ExportEndpoint } from './routes/export-endpoint.js';
+import { historyEndpoint } from './routes/history-endpoint.js';
+import { exportEndpoint } from './routes/export-endpoint.js';
 import { ListEndpoint } from './routes/list-endpoint.js';
 import { WatchEndpoint } from './routes/watch-endpoint.js';
 import { KvEndpoint } from './routes/kv-endpoint.js';
-import { ClaimEndpoint, RedriveEndpoint } from './routes/queue-endpoints.js';
-import type { KvService } from '../service/kv-service.js';
-
-/** The dependencies of endpoints. They have no access to the store except through the service. */
-export interface DataServices {
-  service: KvService;
-  limits: Limits;
-  clock: Clock;
-  metrics: ApiMetrics;
-}
+import { claimEndpoint, redriveEndpoint } from './routes/queue-endpoints.js';
 
 export interface DataRoute {
   /** OpenAPI path template. A trailing parameter may contain slashes. */
@@ -51,34 +39,14 @@ export interface DataRoute {
 const keys = ({ service, limits }: DataServices) => new KvEndpoint(service, limits);
 
 export const dataRoutes: readonly DataRoute[] = [
-  {
-    path: '/v1/batch',
-    pathItem: batchOperations,
-    endpoint: ({ service, limits }) => new BatchEndpoint(service, limits),
-  },
+  { path: '/v1/batch', pathItem: batchOperations, endpoint: (services) => new BatchEndpoint(services) },
   { path: '/v1/keys', pathItem: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
-  {
-    path: '/v1/txn',
-    pathItem: transactionOperations,
-    endpoint: ({ service, limits }) => new TransactionEndpoint(service, limits),
-  },
-  { path: '/v1/claim', pathItem: claimOperations, endpoint: ({ service }) => new ClaimEndpoint(service) },
-  {
-    path: '/v1/redrive',
-    pathItem: redriveOperations,
-    endpoint: ({ service }) => new RedriveEndpoint(service),
-  },
+  { path: '/v1/txn', pathItem: transactionOperations, endpoint: transactionEndpoint },
+  { path: '/v1/claim', pathItem: claimOperations, endpoint: claimEndpoint },
+  { path: '/v1/redrive', pathItem: redriveOperations, endpoint: redriveEndpoint },
   { path: '/v1/watch', pathItem: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
-  {
-    path: '/v1/export',
-    pathItem: exportOperations,
-    endpoint: ({ service, clock }) => new ExportEndpoint(service, clock),
-  },
-  {
-    path: '/v1/history',
-    pathItem: historyOperations,
-    endpoint: ({ service }) => new HistoryEndpoint(service),
-  },
+  { path: '/v1/export', pathItem: exportOperations, endpoint: exportEndpoint },
+  { path: '/v1/history', pathItem: historyOperations, endpoint: historyEndpoint },
   { path: '/v1/kv', pathItem: keyOperations(keyQueryParameter, ''), endpoint: keys },
   { path: '/v1/kv/{key}', pathItem: keyOperations(keyPathParameter, 'ByPath'), endpoint: keys },
 ];
@@ -100,11 +68,9 @@ export class ServedRoute {
 
   /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
   accept(head: RequestHead, target: PathAndQuery): ApiRequest {
-    if (!this.methods.includes(head.method))
-      throw new KvorumError(
-        'method-not-allowed',
-        `This path does not support ${head.method}. Use ${this.allow}.`,
-      );
+    const { method } = head;
+    if (!this.methods.includes(method))
+      throw new KvorumError('method-not-allowed', `This path does not support ${method}. Use ${this.allow}.`);
     const apiRequest = this.endpoint.accept(head, target);
     if ((head.contentLength ?? 0) > this.endpoint.bodyBytesMax) throw bodyTooLargeError(this.endpoint);
     return apiRequest;

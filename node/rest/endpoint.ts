@@ -5,6 +5,19 @@ import type { Caller } from '../service/operation.js';
 import type { ApiRequest } from './request-types.js';
 import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
+import type { Limits } from '../../core/limits.js';
+import type { Clock } from '../../platform/time/clock.js';
+import type { Command, ResultOf } from '../service/commands.js';
+import type { KvService } from '../service/kv-service.js';
+import type { ApiMetrics } from './api-metrics.js';
+
+/** The dependencies of endpoints. They have no access to the store except through the service. */
+export interface DataServices {
+  service: KvService;
+  limits: Limits;
+  clock: Clock;
+  metrics: ApiMetrics;
+}
 
 export type RespondCallback = (response: HttpResponse) => void;
 
@@ -31,9 +44,30 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   perform(request: Request, caller: Caller, respond: RespondCallback, body: Uint8Array): void;
 }
 
-/** Returns the error for a body that exceeds the endpoint's `bodyBytesMax`. */
-export function bodyTooLargeError(endpoint: Pick<Endpoint, 'bodyBytesMax' | 'bodyTooLarge'>): KvorumError {
+/**
+ * Returns the factory of an endpoint that accepts no request body and executes one command per request.
+ *
+ * @param accept - Parses the request into a command.
+ * @param format - Converts the command's result into a response.
+ */
+export function commandEndpoint<C extends Command>(
+  accept: Endpoint<C>['accept'],
+  format: (command: C, result: ResultOf<C>, services: DataServices) => HttpResponse,
+) {
+  return (services: DataServices): Endpoint<C> => ({
+    executesCommands: true,
+    bodyBytesMax: 0,
+    accept,
+    perform: (command, caller, respond) =>
+      services.service.execute(caller, command, (_, result) => format(command, result, services), respond),
+  });
+}
+
+/**
+ * Returns the error for a body that exceeds the `bodyBytesMax` of `endpoint`, or that is not allowed at all.
+ */
+export function bodyTooLargeError(endpoint?: Endpoint): KvorumError {
   return (
-    endpoint.bodyTooLarge?.() ?? new KvorumError('unexpected-body', 'This request must not have a body.')
+    endpoint?.bodyTooLarge?.() ?? new KvorumError('unexpected-body', 'This request must not have a body.')
   );
 }

@@ -9,9 +9,9 @@ import type { KvBackend, Watch } from '../ports.js';
 
 /** Wraps `store` so that every exception thrown by it, or by one of its watches, is passed to `fatal`. */
 export function withFailStop(store: KvBackend, fatal: (error: unknown) => never): KvBackend {
-  const guarded = <T>(apiRequest: () => T): T => {
+  const guarded = <T>(call: () => T): T => {
     try {
-      return apiRequest();
+      return call();
     } catch (error) {
       return fatal(error);
     }

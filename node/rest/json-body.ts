@@ -7,15 +7,15 @@ import { malformedBody } from '../service/json-fields.js';
  * deeply.
  */
 const depthMax = 4;
+const invalidUtf8 = 'the text is not valid UTF-8; send binary values as valueBase64';
 
-/** Parses a JSON body, or throws `malformed-body`. Invalid UTF-8 is rejected, because replacement characters would merge distinct keys. */
+/**
+ * Parses a JSON body, or throws `malformed-body`. Invalid UTF-8 is rejected, because replacement characters
+ * would merge distinct keys.
+ */
 export function parseJson(body: Uint8Array): unknown {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
-  if (!isUtf8(bytes))
-    throw malformedBody(
-      invalidFieldOf(bytes),
-      'the text is not valid UTF-8; send binary values as valueBase64',
-    );
+  if (!isUtf8(bytes)) throw malformedBody(invalidFieldOf(bytes), invalidUtf8);
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (error) {
@@ -29,11 +29,8 @@ function invalidFieldOf(bytes: Buffer): string {
     if (typeof value === 'string') return isUtf8(Buffer.from(value, 'latin1')) ? null : path;
     if (typeof value !== 'object' || value === null || depth === depthMax) return null;
     for (const [name, child] of Object.entries(value)) {
-      const found = find(
-        child,
-        Array.isArray(value) ? `${path}[${name}]` : `${path}.${name.slice(0, 40)}`,
-        depth + 1,
-      );
+      const step = Array.isArray(value) ? `[${name}]` : `.${name.slice(0, 40)}`;
+      const found = find(child, path + step, depth + 1);
       if (found !== null) return found;
     }
     return null;

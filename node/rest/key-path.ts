@@ -10,6 +10,7 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
 import { legacyParameters } from '../service/legacy-names.js';
+import { notAppliedError } from '../service/json-fields.js';
 
 export const kvPrefix = '/v1/kv/';
 
@@ -111,8 +112,7 @@ export function parseQuery(query: string, known: readonly string[]): ReadonlyMap
   if (query === '') return noParameters;
   const parameters = new Map<string, string>();
   for (const [name, values] of parseQueryLists(query, known)) {
-    if (values.length > 1)
-      throw new KvorumError('malformed-query', `Nothing was applied: ${name} is given more than once.`);
+    if (values.length > 1) throw notAppliedError('malformed-query', `${name} is given more than once`);
     parameters.set(name, values[0] ?? '');
   }
   return parameters;
@@ -141,16 +141,12 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
     if (values === undefined) parameters.set(name, [value]);
     else values.push(value);
   }
-  if (unknown.length > 0) {
-    const names = unknown.map((name) => JSON.stringify(name)).join(', ');
-    const allowed =
-      known.length === 0 ? 'this request accepts no parameters' : `valid parameters are ${known.join(', ')}`;
-    throw new KvorumError(
-      'unknown-parameter',
-      `Nothing was applied: unknown query parameters: ${names}; ${allowed}`,
-    );
-  }
-  return parameters;
+  if (unknown.length === 0) return parameters;
+  const names = unknown.map((name) => JSON.stringify(name)).join(', ');
+  const allowed =
+    known.length === 0 ? 'this request accepts no parameters' : `valid parameters are ${known.join(', ')}`;
+  const detail = `Nothing was applied: unknown query parameters: ${names}; ${allowed}`;
+  throw new KvorumError('unknown-parameter', detail);
 }
 
 /** Matches text that needs no decoding. */

@@ -3,6 +3,7 @@ import { KvorumError } from '../../core/errors.js';
 import type { RequestHead } from './server/request-head.js';
 import { malformedQuery } from '../service/write.js';
 import type { Consistency } from '../../core/protocol/model/operation.js';
+import { notAppliedError } from '../service/json-fields.js';
 
 const waitSecondsMax = 60;
 const printable = /^[\x20-\x7e]+$/;
@@ -11,23 +12,18 @@ const printable = /^[\x20-\x7e]+$/;
 export function checkIdempotencyKey(idempotencyKey: string | null, lengthMax = 255): string {
   if (idempotencyKey === null) return '';
   if (idempotencyKey.length <= lengthMax && printable.test(idempotencyKey)) return idempotencyKey;
-  throw new KvorumError(
-    'malformed-header',
-    `Idempotency-Key must be 1 to ${lengthMax} printable ASCII characters`,
-  );
+  const detail = `Idempotency-Key must be 1 to ${lengthMax} printable ASCII characters`;
+  throw new KvorumError('malformed-header', detail);
 }
 
 /**
  * Throws `malformed-header` if the request has a conditional header. Used for writes that do not support
  * conditions, so that the header is not silently ignored.
  */
-export function rejectConditionalHeaders({
-  ifMatch,
-  ifNoneMatch,
-}: Pick<RequestHead, 'ifMatch' | 'ifNoneMatch'>): void {
-  if (ifMatch === null && ifNoneMatch === null) return;
-  const name = ifMatch === null ? 'If-None-Match' : 'If-Match';
-  throw new KvorumError('malformed-header', `Nothing was applied: ${name} does not apply to this request.`);
+export function rejectConditionalHeaders(head: Pick<RequestHead, 'ifMatch' | 'ifNoneMatch'>): void {
+  if (head.ifMatch === null && head.ifNoneMatch === null) return;
+  const name = head.ifMatch === null ? 'If-None-Match' : 'If-Match';
+  throw notAppliedError('malformed-header', `${name} does not apply to this request`);
 }
 
 /**

@@ -5,13 +5,14 @@
  */
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import type { Clock, KvBackend, Timers, Watch, WatchSink } from '../ports.js';
+import type { Watch, WatchSink } from '../ports.js';
 import type { Change } from '../cluster/watch/change.js';
+import type { Caller, OperationContext } from './operation.js';
 
 export interface WaitingClaim {
   queue: Uint8Array;
   waitMs: number;
-  caller: { readonly isGone: boolean; onRevoked(end: () => void): void };
+  caller: Pick<Caller, 'isGone' | 'onRevoked'>;
   /** Tries once to claim a job, and calls `done`. `isEmpty` means that no job was available. */
   attempt(done: (isEmpty: boolean) => void): void;
   /**
@@ -28,15 +29,11 @@ interface Waiter extends WaitingClaim {
    * Whether the claim attempt in progress is the final one, after which the request completes even without a
    * job.
    */
-  isLast: boolean;
+  isFinalAttempt: boolean;
   cancelTimer: () => void;
 }
 
-interface Dependencies {
-  store: Pick<KvBackend, 'ring' | 'watch'>;
-  clock: Clock;
-  timers: Timers;
-}
+type Dependencies = Pick<OperationContext, 'store' | 'clock' | 'timers'>;
 
 /**
  * Length of a waiter list at which requests of disconnected clients are first removed from it. They are
@@ -65,7 +62,7 @@ class WaitList implements WatchSink {
   private readonly waiters: Waiter[] = [];
   private watch: Watch | null = null;
   /** Whether new jobs arrived while every waiting request already had a claim attempt in progress. */
-  private hasMore = false;
+  private hasUnclaimedJobs = false;
   private sweepAt = minSweepLength;
 
   constructor(
@@ -82,7 +79,7 @@ class WaitList implements WatchSink {
       startedAt: now,
       attemptedAt: now,
       isAttempting: false,
-      isLast: false,
+      isFinalAttempt: false,
       cancelTimer: timers.after(claim.waitMs, () => this.attemptLast(waiter)),
     };
     claim.caller.onRevoked(() => this.stop(waiter));
@@ -134,7 +131,7 @@ class WaitList implements WatchSink {
       this.attempt(waiter);
       left -= 1;
     }
-    if (left > 0) this.hasMore = true;
+    if (left > 0) this.hasUnclaimedJobs = true;
   }
 
   private attempt(waiter: Waiter): void {
@@ -142,9 +139,9 @@ class WaitList implements WatchSink {
     waiter.attemptedAt = this.dependencies.clock.now();
     waiter.attempt((isEmpty) => {
       waiter.isAttempting = false;
-      if (!isEmpty || waiter.isLast) this.finish(waiter);
-      const mayBeMore = !isEmpty || this.hasMore;
-      this.hasMore = false;
+      if (!isEmpty || waiter.isFinalAttempt) this.finish(waiter);
+      const mayBeMore = !isEmpty || this.hasUnclaimedJobs;
+      this.hasUnclaimedJobs = false;
       if (mayBeMore) this.wake(1);
       if (this.waiters.length > 0 && this.watch === null) this.startWatch();
     });
@@ -165,13 +162,13 @@ class WaitList implements WatchSink {
    * the queue is empty.
    */
   private attemptLast(waiter: Waiter): void {
-    waiter.isLast = true;
+    waiter.isFinalAttempt = true;
     if (!waiter.isAttempting && !waiter.caller.isGone) this.attempt(waiter);
     else this.stop(waiter);
   }
 
   private stop(waiter: Waiter): void {
-    waiter.isLast = true;
+    waiter.isFinalAttempt = true;
     if (!waiter.isAttempting) this.finish(waiter);
   }
 

@@ -1,14 +1,24 @@
 /** Helpers for the fields of JSON request and response bodies. */
-import { KvorumError } from '../../core/errors.js';
+import { KvorumError, type ErrorCode } from '../../core/errors.js';
+import type { Row, Version } from '../../core/protocol/model/operation.js';
+import { valueFields } from '../../platform/value-fields.js';
+import { formatVersion } from './versions.js';
 
 /** Returns the `expiresIn` field in seconds, or no field if the key has no TTL or it is unknown. */
 export function remainingTtlSeconds(ms = -1): { expiresIn?: number } {
   return ms < 0 ? {} : { expiresIn: ms / 1_000 };
 }
 
+/**
+ * Returns the error for a request that was rejected, for the reason `problem`, before it changed any data.
+ */
+export function notAppliedError(code: ErrorCode, problem: string): KvorumError {
+  return new KvorumError(code, `Nothing was applied: ${problem}.`);
+}
+
 /** Returns a `malformed-body` error. `where` is the position of the row, such as `operation 3`. */
 export function malformedBody(where: string, reason: string): KvorumError {
-  return new KvorumError('malformed-body', `Nothing was applied: ${where}: ${reason}.`);
+  return notAppliedError('malformed-body', `${where}: ${reason}`);
 }
 
 /** Decodes a UTF-8 key. */
@@ -19,4 +29,11 @@ export function decodeKey(bytes: Uint8Array): string {
 /** Returns the `contentType` field, or no field if the value has no content type. */
 export function contentTypeField(contentType: string): { contentType?: string } {
   return contentType === '' ? {} : { contentType };
+}
+
+/**
+ * Returns the fields that describe one version of a key's value: the value, its content type and the version.
+ */
+export function storedValueFields(row: Pick<Row, 'value' | 'contentType'>, version: Version): object {
+  return { ...valueFields(row.value), ...contentTypeField(row.contentType), version: formatVersion(version) };
 }

@@ -31,7 +31,7 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
   /** The result of the latest attempt; null while an attempt is in progress. */
   private result: Result | null = null;
   private hasChanged = false;
-  private isLast = false;
+  private isFinalAttempt = false;
   private isFinished = false;
   private watch: Watch | null = null;
   private cancelTimer: (() => void) | null = null;
@@ -81,7 +81,7 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
 
   private attempted(result: Result): void {
     this.result = result;
-    if (this.isLast || !this.request.shouldWait(result)) return this.finish(result);
+    if (this.isFinalAttempt || !this.request.shouldWait(result)) return this.finish(result);
     if (this.watch === null) this.startWatch(result);
     else if (this.hasChanged) this.wake();
   }
@@ -114,12 +114,12 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
    * key is unchanged.
    */
   private attemptLast(): void {
-    this.isLast = true;
+    this.isFinalAttempt = true;
     this.wake();
   }
 
   private stop(): void {
-    this.isLast = true;
+    this.isFinalAttempt = true;
     if (this.result !== null) this.finish(this.result);
   }
 

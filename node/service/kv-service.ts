@@ -4,15 +4,14 @@
  * into commands and formats their results.
  */
 import type { RequiredPermission } from '../../core/access/permissions.js';
-import type { Limits } from '../../core/limits.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
-import type { Clock, KvBackend, Timers } from '../ports.js';
+import type { KvBackend } from '../ports.js';
 import { ClaimWaiters } from './claim-waiters.js';
 import { operationFor, type Command, type ResultOf } from './commands.js';
 import { FileImporter, type ImportSettings } from './import/file-importer.js';
-import type { Caller, Operation, OperationContext, HasTypeField } from './operation.js';
+import type { Caller, OperationContext, HasTypeField } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
 import { resolveWatch, type WatchCommand, type WatchScope } from './watch/watch-command.js';
@@ -52,11 +51,8 @@ export interface FormattedResponse {
   readonly body: { readonly length: number };
 }
 
-export interface KvServiceOptions {
+export interface KvServiceOptions extends Pick<OperationContext, 'limits' | 'clock' | 'timers'> {
   store: KvBackend;
-  limits: Limits;
-  clock: Clock;
-  timers: Timers;
   /** Authenticates and authorizes requests; null disables access control. */
   authorizer: Authorizer | null;
   metrics: ServiceMetrics;
@@ -80,7 +76,7 @@ export class KvService {
       run: (operation, command, caller, done) => {
         const startedAt = clock.now();
         operation.run(command, caller, this.context, (result) => {
-          this.measure(operation, result, clock.now() - startedAt);
+          this.measure(operation.access, result, clock.now() - startedAt);
           done(result);
         });
       },
@@ -128,7 +124,7 @@ export class KvService {
     operation.run(command, caller, this.context, (result) => {
       const response = format(command, result);
       const tookMs = clock.now() - startedAt;
-      this.measure(operation, result, tookMs);
+      this.measure(operation.access, result, tookMs);
       const isTimed = operation.isLongRunning !== true && (result as Measurable).waitedMs === undefined;
       if (isTimed) metrics.observe(caller.method, response.status, tookMs);
       else metrics.count(caller.method, response.status);
@@ -186,7 +182,7 @@ export class KvService {
     const write: KvBackend['write'] = (operation, done) => {
       const startedAt = clock.now();
       this.write(caller, operation, (outcome) => {
-        this.measure({ access: 'write' }, outcome, clock.now() - startedAt);
+        this.measure('write', outcome, clock.now() - startedAt);
         done(outcome);
       });
     };
@@ -203,11 +199,7 @@ export class KvService {
     this.options.store.write(operation, done);
   }
 
-  private measure(
-    { access }: Pick<Operation<never, HasTypeField>, 'access'>,
-    result: Measurable,
-    tookMs: number,
-  ): void {
+  private measure(access: 'read' | 'write', result: Measurable, tookMs: number): void {
     const { clock, latency, metrics } = this.options;
     if (result.type === 'applied') latency.acknowledged(clock.wall(), tookMs - (result.waitedMs ?? 0));
     else if (result.type === 'notApplied' || result.type === 'unknown')

@@ -1,4 +1,6 @@
-/** The request parameters and JSON fields of release 0.2.0 that have been renamed. They are still accepted. */
+/**
+ * The request parameters and JSON fields of release 0.2.0 that have been renamed. They are still accepted.
+ */
 
 interface RenamedParameter {
   name: string;
@@ -6,22 +8,15 @@ interface RenamedParameter {
   values?: ReadonlyMap<string, string>;
 }
 
+const conflictModes = new Map(Object.entries({ keep: 'skip', replace: 'overwrite' }));
+
 /** The renamed query parameters that are still accepted, keyed by their former name. */
 export const legacyParameters: ReadonlyMap<string, RenamedParameter> = new Map([
   ['with', { name: 'owner' }],
   ['atLeast', { name: 'minVersion' }],
   ['expires', { name: 'includeTtl' }],
   ['append', { name: 'enqueue' }],
-  [
-    'existing',
-    {
-      name: 'onConflict',
-      values: new Map([
-        ['keep', 'skip'],
-        ['replace', 'overwrite'],
-      ]),
-    },
-  ],
+  ['existing', { name: 'onConflict', values: conflictModes }],
 ]);
 
 /** The former and current names of the fields of batch operations, transaction writes and import rows. */

@@ -28,10 +28,11 @@ import { isRuleEnabled } from '../../core/safety-rules.js';
 import type { KvBackend } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
 import {
-  defaultOperationFields,
   decodeTransactionOutcome,
   transactionOperation,
+  remainingTtlTransaction,
 } from './store-operations.js';
+import { notApplied } from '../../core/replication/primary/admission.js';
 
 /** A listed key with its remaining TTL or its owner key. A key that never expires has neither. */
 export interface RowWithExpiry extends RangeRow {
@@ -52,7 +53,7 @@ export interface PageWithExpiry {
 export type PageReader = Pick<KvBackend, 'list' | 'write'>;
 
 /** A read that the store could not complete. */
-export class ReadFailure extends Error {
+class ReadFailure extends Error {
   constructor(readonly outcome: NotApplied) {
     super(outcome.detail);
   }
@@ -75,24 +76,24 @@ export function lastKeyOf({ rows, next }: RangeChunk): Uint8Array | null {
   return next === null ? null : (rows.at(-1)?.key ?? null);
 }
 
-/** Lists one page. Each row has the value, version and expiry that its key had at one time during the call. */
-export async function listWithExpiry(
-  store: PageReader,
-  query: RangeQuery,
-): Promise<PageWithExpiry | NotApplied> {
-  try {
-    return await readPage(store, query);
-  } catch (error) {
-    if (error instanceof ReadFailure) return error.outcome;
-    throw error;
-  }
+/**
+ * Lists one page. Each row has the value, version and expiry that its key had at one time during the call.
+ */
+export function listWithExpiry(store: PageReader, query: RangeQuery): Promise<PageWithExpiry | NotApplied> {
+  return readPage(store, query).catch(toNotApplied);
+}
+
+/** Returns the store's outcome if `error` is a {@link ReadFailure}, and rethrows any other error. */
+export function toNotApplied(error: unknown): NotApplied {
+  if (error instanceof ReadFailure) return error.outcome;
+  throw error;
 }
 
 async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithExpiry> {
   const page = await list(store, query);
   const listed = page.rows;
-  const deadlines = await readDeadlines(store, query, listed, expiryRecordKey);
-  const unmatched = listed.filter((row) => !deadlines.has(versionedName(row)));
+  const expiries = await readExpiryRecords(store, query, listed, expiryRecordKey);
+  const unmatched = listed.filter((row) => !expiries.has(versionedName(row)));
   const changed = isRuleEnabled('expiry-matches-version') ? await findChanged(store, query, unmatched) : [];
   const current = new Map<RangeRow, RowWithExpiry | null>(changed.map((row) => [row, null]));
   const rows: RowWithExpiry[] = [];
@@ -104,7 +105,7 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithE
       const group = changed.slice(reread, (reread += concurrentReadsMax));
       await Promise.all(group.map(async (each) => current.set(each, await readAtomically(store, each.key))));
     }
-    const found = current.has(row) ? current.get(row) : withDeadline(row, deadlines.get(versionedName(row)));
+    const found = current.has(row) ? current.get(row) : withExpiry(row, expiries.get(versionedName(row)));
     if (found === null || found === undefined) continue;
     if (query.wanted !== 'values') found.value = row.value;
     rows.push(found);
@@ -114,12 +115,12 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithE
 }
 
 /**
- * Returns `row` with the remaining TTL or the owner key from its expiry record. `deadline.at` must be the
+ * Returns `row` with the remaining TTL or the owner key from its expiry record. `expiry.at` must be the
  * remaining time, not an absolute time.
  */
-function withDeadline(row: RangeRow, deadline: ExpiryRecord | undefined): RowWithExpiry {
-  if (deadline === undefined) return row;
-  const { owner, at } = deadline;
+function withExpiry(row: RangeRow, expiry: ExpiryRecord | undefined): RowWithExpiry {
+  if (expiry === undefined) return row;
+  const { owner, at } = expiry;
   return owner === undefined ? { ...row, remainingMs: at } : { ...row, owner: keyStringToBytes(owner) };
 }
 
@@ -146,7 +147,7 @@ export async function readJobDelays(
   rows: readonly RangeRow[],
 ): Promise<Map<RangeRow, number>> {
   const jobs = rows.filter(({ key }) => hasHashTag(key));
-  const records = await readDeadlines(store, query, jobs, claimKey);
+  const records = await readExpiryRecords(store, query, jobs, claimKey);
   const delays = new Map<RangeRow, number>();
   for (const job of jobs) {
     const record = records.get(versionedName(job));
@@ -160,15 +161,15 @@ export async function readJobDelays(
  *
  * @param internalKey - Maps a key to the internal key that stores its expiry record.
  */
-async function readDeadlines(
+async function readExpiryRecords(
   store: PageReader,
   query: RangeQuery,
   rows: readonly RangeRow[],
   internalKey: (key: Uint8Array) => Uint8Array,
 ): Promise<Map<string, ExpiryRecord>> {
-  const deadlines = new Map<string, ExpiryRecord>();
+  const expiries = new Map<string, ExpiryRecord>();
   const span = spanOf(rows);
-  if (span === null) return deadlines;
+  if (span === null) return expiries;
   const names = new Set(rows.map(versionedName));
   // Expiring keys are shorter than the limit, so a truncated bound selects the same ones.
   const toBound = (key: Uint8Array) => internalKey(key).subarray(0, maxRangeBoundBytes);
@@ -176,21 +177,17 @@ async function readDeadlines(
   for (let start: Uint8Array | null = toBound(span.start); start !== null;) {
     const page = await list(store, internalQuery(query, { start, end: toBound(span.end) }, 'values'));
     for (const { key, value } of page.rows) {
-      const deadline = parseExpiryRecord(value);
-      const name = versionedName({ key: key.subarray(prefixBytes), version: deadline.version });
-      if (names.has(name)) deadlines.set(name, deadline);
+      const expiry = parseExpiryRecord(value);
+      const name = versionedName({ key: key.subarray(prefixBytes), version: expiry.version });
+      if (names.has(name)) expiries.set(name, expiry);
     }
     start = page.next;
   }
-  return deadlines;
+  return expiries;
 }
 
 /** Returns the rows whose keys cannot be confirmed to still have the listed version. */
-async function findChanged(
-  store: PageReader,
-  query: RangeQuery,
-  rows: readonly RangeRow[],
-): Promise<RangeRow[]> {
+async function findChanged(store: PageReader, query: RangeQuery, rows: RangeRow[]): Promise<RangeRow[]> {
   const span = spanOf(rows);
   if (span === null) return [];
   const page = await list(store, internalQuery(query, span, 'keys'));
@@ -206,17 +203,12 @@ function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['w
 async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWithExpiry | null> {
   const internal = expiryRecordKey(key);
   const reads = internal.length > keyBytesUpperBound ? [key] : [key, internal];
-  const { rows, numbers } = await readTransaction(store, {
-    conditions: [],
-    operations: [remainingTtlOperation(key)],
-    reads,
-  });
+  const { rows, numbers } = await readTransaction(store, remainingTtlTransaction(key, reads));
   const [row, stored] = rows;
   if (row === undefined || row.version === null) return null;
-  const deadline = stored === undefined || stored.version === null ? null : parseExpiryRecord(stored.value);
-  const applies =
-    deadline !== null && versionedName({ key, version: deadline.version }) === versionedName(row);
-  return withDeadline(row, applies ? { ...deadline, at: numbers[0] ?? 0 } : undefined);
+  const expiry = stored === undefined || stored.version === null ? null : parseExpiryRecord(stored.value);
+  const applies = expiry !== null && versionedName({ key, version: expiry.version }) === versionedName(row);
+  return withExpiry(row, applies ? { ...expiry, at: numbers[0] ?? 0 } : undefined);
 }
 
 /**
@@ -226,18 +218,11 @@ async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWi
  */
 export async function readRemainingTtl(store: PageReader, key: Uint8Array): Promise<number | null> {
   const conditions = [{ key, version: null, exists: true }];
-  const { outcome, numbers } = await readTransaction(store, {
-    conditions,
-    operations: [remainingTtlOperation(key)],
-    reads: [],
-  });
+  const transaction = { ...remainingTtlTransaction(key, []), conditions };
+  const { outcome, numbers } = await readTransaction(store, transaction);
   const [remainingMs = -1] = numbers;
   if (outcome !== 'done') return null;
   return remainingMs < 0 ? Infinity : remainingMs;
-}
-
-function remainingTtlOperation(key: Uint8Array): Transaction['operations'][number] {
-  return { ...defaultOperationFields, type: 'left', key };
 }
 
 function readTransaction(store: PageReader, transaction: Transaction): Promise<TransactionResult> {
@@ -246,8 +231,7 @@ function readTransaction(store: PageReader, transaction: Transaction): Promise<T
       const result = decodeTransactionOutcome(outcome);
       if (result !== null && result.outcome !== 'tooLarge') return resolve(result);
       const detail = outcome.type === 'unknown' ? outcome.reason : 'a key changed while it was listed';
-      const failure: NotApplied = { type: 'notApplied', reason: 'unavailable', detail };
-      reject(new ReadFailure(outcome.type === 'notApplied' ? outcome : failure));
+      reject(new ReadFailure(outcome.type === 'notApplied' ? outcome : notApplied('unavailable', detail)));
     });
   });
 }

@@ -11,6 +11,12 @@ export interface HasTypeField {
   readonly type: string;
 }
 
+/** A command that a client can retry without the risk that it is applied twice. */
+export interface IdempotentCommand {
+  /** The request's idempotency key; an empty string if it has none. */
+  idempotencyKey: string;
+}
+
 /** The client of one request, as described by the protocol layer. It is valid until the response is sent. */
 export interface Caller {
   /** The client's credentials; null if it sent none. */
@@ -75,6 +81,8 @@ export interface Operation<Command, Result extends HasTypeField> {
   validate?(command: Command, where: string | null): void;
   /** Returns the permissions for everything that the command changes and that any of its results reveals. */
   permissions(command: Command): readonly RequiredPermission[];
-  /** Executes the command and calls `done` once. It may throw `KvorumError` before it has submitted a write. */
+  /**
+   * Executes the command and calls `done` once. It may throw `KvorumError` before it has submitted a write.
+   */
   run(command: Command, caller: Caller, context: OperationContext, done: (result: Result) => void): void;
 }

@@ -4,7 +4,6 @@
  * The primary recognizes a retry by a hash of the encoded operation. The encoding of an existing request must
  * therefore not change between releases, or a retry during a rolling upgrade would be rejected.
  */
-import { KvorumError } from '../../core/errors.js';
 import type { Limits } from '../../core/limits.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import type {
@@ -25,6 +24,7 @@ import {
 import type { Caller, OperationContext } from './operation.js';
 import { unconditional, type Condition, type Expiry, type Put, type Write } from './write.js';
 import { notApplied } from '../../core/replication/primary/admission.js';
+import { notAppliedError } from './json-fields.js';
 
 /** A request that the store could not complete. */
 export type StoreFailure = NotApplied | Extract<WriteOutcome, { type: 'unknown' }>;
@@ -56,13 +56,7 @@ export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' }
 const noValue = new Uint8Array(0);
 
 /** The default fields of a transaction operation. */
-export const defaultOperationFields = {
-  contentType: '',
-  value: noValue,
-  by: 0,
-  min: null,
-  max: null,
-} as const;
+export const defaultOperationFields = { contentType: '', value: noValue, by: 0, min: null, max: null };
 
 /**
  * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.
@@ -100,12 +94,10 @@ export function singleKeyTransaction(
 }
 
 /** Returns the transaction operations of a put. */
-export function operationsOfPut(
-  { key, value, contentType, expiry, notBeforeMs }: Put,
-  wallMs = 0,
-): TransactionOperation[] {
-  const put: TransactionOperation = { ...defaultOperationFields, type: 'put', key, contentType, value };
-  const operations = expiry === null ? [put] : [put, expiryOperation(key, expiry, wallMs)];
+export function operationsOfPut(put: Put, wallMs = 0): TransactionOperation[] {
+  const { key, value, contentType, expiry, notBeforeMs } = put;
+  const write: TransactionOperation = { ...defaultOperationFields, type: 'put', key, contentType, value };
+  const operations = expiry === null ? [write] : [write, expiryOperation(key, expiry, wallMs)];
   if (notBeforeMs !== undefined && notBeforeMs > wallMs)
     operations.push({ ...defaultOperationFields, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
   return operations;
@@ -122,10 +114,8 @@ function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): Trans
  * Converts the condition of a write into transaction conditions. It must have passed
  * `checkTransactionalCondition`.
  */
-export function toTransactionConditions(
-  key: Uint8Array,
-  { type, versions }: Condition,
-): Transaction['conditions'] {
+export function toTransactionConditions(key: Uint8Array, condition: Condition): Transaction['conditions'] {
+  const { type, versions } = condition;
   if (type === 'none') return [];
   return (versions ?? [null]).map((version) => ({ key, version, exists: type === 'ifMatch' }));
 }
@@ -144,11 +134,18 @@ export function transactionOperation(
   const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? noValue;
   const value = encodeTransaction(transaction);
   if (value.length > limits.maxValueBytes + maxRequestOverheadBytes)
-    throw new KvorumError('body-too-large', 'Nothing was applied: the transaction is too large.');
+    throw notAppliedError('body-too-large', 'the transaction is too large');
   const fields = { key, value, contentType: '', precondition: unconditional, idempotencyKey };
   const operation: WriteOperation = { type: 'transaction', ...fields };
   if (needsCurrentPrimary(transaction)) operation.capability = 'tx';
   return operation;
+}
+
+/**
+ * Returns a read-only transaction that yields the remaining TTL of `key` and the rows of the keys in `reads`.
+ */
+export function remainingTtlTransaction(key: Uint8Array, reads: Uint8Array[]): Transaction {
+  return { conditions: [], operations: [{ ...defaultOperationFields, type: 'left', key }], reads };
 }
 
 /** Returns whether a 0.2.0 primary would evaluate a transaction incorrectly. */
@@ -186,9 +183,8 @@ function failedPut(expiry: Expiry | null, result: TransactionResult | null): Pre
   // A 0.2.0 primary returns the key's row with `noOwner`, which the caller may have no permission to read.
   if (result?.outcome === 'noOwner') return { type, current: null, cause: 'noOwner' };
   const current = result?.rows[0]?.version ?? null;
-  return expiry?.type === 'keep' && current === null
-    ? { type, current, cause: 'nothingToKeep' }
-    : { type, current };
+  if (expiry?.type === 'keep' && current === null) return { type, current, cause: 'nothingToKeep' };
+  return { type, current };
 }
 
 /** A transaction that the primary evaluated and did not apply. */

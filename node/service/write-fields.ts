@@ -1,14 +1,14 @@
 /**
  * The JSON form of writes, which batches, transactions and imports share. The schemas validate requests and
- * generate the OpenAPI specification. Limits in bytes depend on the configuration, so the conversions check them.
+ * generate the OpenAPI specification. Limits in bytes depend on the configuration, so the conversions check
+ * them.
  */
 /// <reference lib="es2024.string" />
 import { Buffer } from 'node:buffer';
 import * as z from 'zod';
-import { KvorumError } from '../../core/errors.js';
 import { keyBytesUpperBound, type Limits } from '../../core/limits.js';
 import { strictObjectSchema } from './json-validation.js';
-import { malformedBody } from './json-fields.js';
+import { malformedBody, notAppliedError } from './json-fields.js';
 import { parseVersion, versionPattern } from './versions.js';
 import {
   checkPut,
@@ -179,24 +179,17 @@ export function toDelete(row: Parsed<typeof deleteShape>, where: string): Delete
 export function toKey(key: string, where: string, maxBytes = keyBytesUpperBound): Buffer {
   const bytes = Buffer.from(key);
   if (bytes.length <= maxBytes) return bytes;
-  throw malformedBody(
-    where,
-    `the key is ${bytes.length} bytes long, ${maxBytes} are allowed (--max-key-bytes)`,
-  );
+  const problem = `the key is ${bytes.length} bytes long, ${maxBytes} are allowed (--max-key-bytes)`;
+  throw malformedBody(where, problem);
 }
 
 /** Returns the bytes of a row's value. Throws `value-too-large`. */
-export function toValue(
-  { value, valueBase64 = '' }: Parsed<typeof valueShape>,
-  where: string,
-  limits: Limits,
-): Buffer {
+export function toValue(row: Parsed<typeof valueShape>, where: string, { maxValueBytes }: Limits): Buffer {
+  const { value, valueBase64 = '' } = row;
   const bytes = value === undefined ? Buffer.from(valueBase64, 'base64') : Buffer.from(value);
-  if (bytes.length <= limits.maxValueBytes) return bytes;
-  throw new KvorumError(
-    'value-too-large',
-    `Nothing was applied: ${where}: the value is ${bytes.length} bytes long, ${limits.maxValueBytes} are allowed (--max-value-bytes).`,
-  );
+  if (bytes.length <= maxValueBytes) return bytes;
+  const problem = `the value is ${bytes.length} bytes long, ${maxValueBytes} are allowed (--max-value-bytes)`;
+  throw notAppliedError('value-too-large', `${where}: ${problem}`);
 }
 
 /** Returns the condition of a validated row. */

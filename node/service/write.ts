@@ -4,11 +4,11 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../core/access/permissions.js';
-import { KvorumError, type ErrorCode } from '../../core/errors.js';
+import type { KvorumError, ErrorCode } from '../../core/errors.js';
 import { expiringKeyBytesMax } from '../../core/protocol/model/expiry.js';
 import type { Precondition } from '../../core/protocol/model/operation.js';
 import { hasHashTag, hashTagOf } from '../../core/ring/hash.js';
-import { malformedBody } from './json-fields.js';
+import { malformedBody, notAppliedError } from './json-fields.js';
 import { maxQueueNameBytes } from '../../core/protocol/model/queue.js';
 
 /** The state that a key must be in for a write to be applied. */
@@ -61,10 +61,8 @@ export const ttlSecondsMax = 315_360_000;
  * @param code - The error code for a request that has a single operation.
  * @param where - The position of the operation in a request body, such as `operation 3`; null if there is none.
  */
-export function validationError(code: ErrorCode, where: string | null, problem: string): KvorumError {
-  return where === null
-    ? new KvorumError(code, `Nothing was applied: ${problem}.`)
-    : malformedBody(where, problem);
+function validationError(code: ErrorCode, where: string | null, problem: string): KvorumError {
+  return where === null ? notAppliedError(code, problem) : malformedBody(where, problem);
 }
 
 /** Returns a {@link validationError} for an invalid parameter or combination of parameters. */
@@ -91,12 +89,9 @@ export function toTtlMs(seconds: number, parameter: string): number {
 
 /** Throws {@link KvorumError} if a key is too long to have a TTL. */
 export function checkExpiringKey(key: Uint8Array, where: string | null): void {
-  if (key.length > expiringKeyBytesMax)
-    throw validationError(
-      'malformed-key',
-      where,
-      `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`,
-    );
+  if (key.length <= expiringKeyBytesMax) return;
+  const problem = `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`;
+  throw validationError('malformed-key', where, problem);
 }
 
 /** Throws {@link KvorumError} if a condition cannot be evaluated as part of a transaction. */
@@ -126,12 +121,9 @@ function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): v
     const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
     throw validationError('hash-tag-mismatch', where, problem);
   }
-  if (key.length + owner.length > expiringKeyBytesMax)
-    throw validationError(
-      'malformed-key',
-      where,
-      `a key and its owner are at most ${expiringKeyBytesMax} bytes in total`,
-    );
+  if (key.length + owner.length <= expiringKeyBytesMax) return;
+  const problem = `a key and its owner are at most ${expiringKeyBytesMax} bytes in total`;
+  throw validationError('malformed-key', where, problem);
 }
 
 /** Returns whether a condition requires the key to be absent. */
@@ -152,6 +144,14 @@ export function permissionsOfWrite(write: Write): RequiredPermission[] {
   return permissions;
 }
 
+/** Returns the permissions for an operation that modifies a key and also reveals its value or version. */
+export function permissionsOfUpdate({ key }: { key: Uint8Array }): RequiredPermission[] {
+  return [
+    { verb: 'write', keys: key },
+    { verb: 'read', keys: key },
+  ];
+}
+
 /**
  * Throws `KvorumError` unless `queue` is a valid queue name. The name must contain a hash tag (`{tag}`),
  * which keeps all of the queue's jobs in one partition.
@@ -160,22 +160,19 @@ export function permissionsOfWrite(write: Write): RequiredPermission[] {
  */
 export function checkQueueName(queue: Uint8Array, field: 'key' | 'prefix', where: string | null): void {
   const code = field === 'key' ? 'malformed-key' : 'malformed-query';
-  if (queue.includes(0)) throw validationError(code, where, `${field} contains a zero byte`);
+  const invalid = (problem: string) => validationError(code, where, problem);
+  if (queue.includes(0)) throw invalid(`${field} contains a zero byte`);
   if (!hasHashTag(queue))
-    throw validationError(
-      code,
-      where,
+    throw invalid(
       `${field} must be a queue with a {tag}, such as {jobs}/ (curl needs -g to keep the braces)`,
     );
   if (queue.length > maxQueueNameBytes)
-    throw validationError(
-      code,
-      where,
-      `${field}: the name of a queue is at most ${maxQueueNameBytes} bytes long`,
-    );
+    throw invalid(`${field}: the name of a queue is at most ${maxQueueNameBytes} bytes long`);
 }
 
-/** Converts a delay of 0 to `maxSeconds` to milliseconds, rounding up. Throws `KvorumError` for other values. */
+/**
+ * Converts a delay of 0 to `maxSeconds` to milliseconds, rounding up. Throws `KvorumError` for other values.
+ */
 export function toDelayMs(seconds: number, maxSeconds: number, parameter: string): number {
   if (seconds >= 0 && seconds <= maxSeconds) return secondsToMs(seconds);
   throw malformedQuery(`${parameter} must be a number of seconds from 0 to ${maxSeconds}`);

@@ -1,5 +1,5 @@
 /** Components shared by the status page and the data browser: the navigation header and small widgets. */
-import { render, type ComponentChildren, type ComponentType } from 'preact';
+import { render, type ComponentChildren, type ComponentType, type ButtonHTMLAttributes } from 'preact';
 
 /** Renders `Page` into the `#page` element of the shared HTML document. */
 export function mountPage(Page: ComponentType): void {
@@ -67,5 +67,24 @@ export function Icon({ path }: { path: string }) {
     <svg class="glyph" viewBox="0 0 16 16" aria-hidden="true">
       <path d={path} />
     </svg>
+  );
+}
+
+/** Shows an error message and announces it to screen readers. Renders nothing if `message` is empty. */
+export function ErrorMessage({ message }: { message: string }) {
+  if (message === '') return null;
+  return (
+    <p class="failure" role="alert">
+      {message}
+    </p>
+  );
+}
+
+/** A button that does not submit its form. */
+export function Button({ label, ...attributes }: ButtonHTMLAttributes & { label: string }) {
+  return (
+    <button type="button" {...attributes}>
+      {label}
+    </button>
   );
 }

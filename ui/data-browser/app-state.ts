@@ -21,9 +21,7 @@ const listedAfter = computed(() => currentRoute.value.after);
 const routeKey = computed(() => currentRoute.value.key);
 
 const live = new LiveChanges({
-  onStateChange: (state) => {
-    liveState.value = state;
-  },
+  onStateChange: (state) => (liveState.value = state),
   changed(key) {
     if (key === null || key.startsWith(listedPrefix.peek())) keyList.refresh();
     const selected = selectedKey.peek();
@@ -54,11 +52,8 @@ function updateWatch(): void {
   const isListed = canList(rules.value, prefix);
   const isWatchedSeparately =
     key !== null && isPermitted(rules.value, 'read', key) && !(isListed && key.startsWith(prefix));
-  live.follow(
-    isListed || isWatchedSeparately
-      ? { prefix: isListed ? prefix : undefined, key: isWatchedSeparately ? key : undefined }
-      : null,
-  );
+  if (!isListed && !isWatchedSeparately) return live.follow(null);
+  live.follow({ prefix: isListed ? prefix : undefined, key: isWatchedSeparately ? key : undefined });
 }
 
 /** Navigation guard. Asks for confirmation if navigating to `key` would discard unsaved changes. */

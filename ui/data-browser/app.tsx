@@ -2,7 +2,7 @@
  * Root component of the data browser: the current identity, the key list on the left, and the selected key on
  * the right.
  */
-import { LiveIndicator, NavigationBar } from '../components/layout.js';
+import { LiveIndicator, NavigationBar, Button } from '../components/layout.js';
 import { isCreating, liveState, selectedKey } from './app-state.js';
 import { KeyListView } from './key-list-view.js';
 import { KeyView } from './key-view.js';
@@ -49,9 +49,7 @@ function Header() {
       {hasToken.value && identity.value !== null ? (
         <p class="note who">
           <span>{identity.value.subject}</span>{' '}
-          <button type="button" class="plain-button" onClick={signOut}>
-            Sign out
-          </button>
+          <Button label="Sign out" class="plain-button" onClick={signOut} />
         </p>
       ) : null}
       {identity.value === null ? null : (
@@ -68,10 +66,7 @@ function signOut(): void {
 function FailureBanner() {
   return (
     <div class="banner" role="alert">
-      {failure.value}{' '}
-      <button type="button" onClick={() => void retrySignIn()}>
-        Try again
-      </button>
+      {failure.value} <Button label="Try again" onClick={() => void retrySignIn()} />
     </div>
   );
 }
@@ -81,17 +76,12 @@ function Panes() {
   // If the token expires during an edit, keep the panes mounted so that the draft survives signing in again.
   if (!isSignedIn && !hasUnsavedChanges.value) return null;
   const selected = selectedKey.value;
+  const keyPane = selected === null ? <EmptyPane /> : <KeyView key={selected.key} selected={selected} />;
   const hasKey = isCreating.value || selected !== null;
   return (
     <div class="panes" data-open={hasKey ? 'key' : 'list'} hidden={!isSignedIn}>
       <KeyListView />
-      {isCreating.value ? (
-        <NewKey />
-      ) : selected === null ? (
-        <EmptyPane />
-      ) : (
-        <KeyView key={selected.key} selected={selected} />
-      )}
+      {isCreating.value ? <NewKey /> : keyPane}
     </div>
   );
 }

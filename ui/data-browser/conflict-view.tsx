@@ -5,6 +5,7 @@ import { formatBytes } from '../components/format.js';
 import type { Conflict, SelectedKey } from './selected-key.js';
 import { formatHexDump, decodeUtf8 } from './format-value.js';
 import { clearUnsaved, markUnsaved } from './unsaved-changes.js';
+import { Button } from '../components/layout.js';
 
 const maxTextLength = 20_000;
 const maxHexBytes = 1_024;
@@ -29,6 +30,7 @@ export function ConflictView({ selected, conflict }: { selected: SelectedKey; co
     const isDone = await (draft === null ? selected.delete() : selected.put(draft));
     if (isDone) selected.isEditing.value = false;
   };
+  const currentTitle = current === null ? 'Current' : `Current, version ${current.version}`;
   return (
     <div class="conflict">
       <h3 ref={title} tabindex={-1}>
@@ -36,18 +38,15 @@ export function ConflictView({ selected, conflict }: { selected: SelectedKey; co
       </h3>
       <p>Your change was not saved. Choose which version to keep.</p>
       <div class="sides">
-        <Side
-          title={current === null ? 'Current' : `Current, version ${current.version}`}
-          value={current?.bytes ?? null}
-        >
-          <button type="button" onClick={keepTheirs}>
-            Keep current value
-          </button>
+        <Side title={currentTitle} value={current?.bytes ?? null}>
+          <Button label="Keep current value" onClick={keepTheirs} />
         </Side>
         <Side title="Your change" value={draft?.bytes ?? null}>
-          <button type="button" onClick={() => void keepMine()} disabled={selected.isWriting.value}>
-            {draft === null ? 'Delete anyway' : 'Overwrite'}
-          </button>
+          <Button
+            label={draft === null ? 'Delete anyway' : 'Overwrite'}
+            onClick={() => void keepMine()}
+            disabled={selected.isWriting.value}
+          />
         </Side>
       </div>
     </div>

@@ -3,13 +3,14 @@
  */
 import { useSignal } from '@preact/signals';
 import { DraftForm } from './draft-form.js';
-import type { SelectedKey, StoredValue } from './selected-key.js';
+import type { SelectedKey, StoredValue, Draft } from './selected-key.js';
 import { detectLineEnding, decodeUtf8 } from './format-value.js';
-import { ValueFields, type FieldValues } from './value-fields.js';
+import { ValueFields } from './value-fields.js';
 import { clearUnsaved } from './unsaved-changes.js';
+import { Button } from '../components/layout.js';
 
 export function EditForm({ selected }: { selected: SelectedKey }) {
-  const given = useSignal<FieldValues | null>(null);
+  const draft = useSignal<Draft | null>(null);
   const stored = selected.stored.value;
   const text = editableText(stored);
   const close = () => {
@@ -20,8 +21,8 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
     void selected.read();
   };
   const submit = async () => {
-    if (given.value === null) return;
-    if (await selected.put(given.value)) close();
+    if (draft.value === null) return;
+    if (await selected.put(draft.value)) close();
   };
   return (
     <DraftForm submit={submit} close={close}>
@@ -34,15 +35,13 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
         text={text}
         lineEnd={detectLineEnding(text ?? '') ?? '\n'}
         type={stored?.type ?? 'text/plain'}
-        changed={(values) => (given.value = values)}
+        changed={(values) => (draft.value = values)}
       />
       <p class="actions">
-        <button type="submit" class="main-button" disabled={selected.isWriting.value || given.value === null}>
+        <button type="submit" class="main-button" disabled={selected.isWriting.value || draft.value === null}>
           {selected.isWriting.value ? 'Saving…' : 'Save'}
         </button>
-        <button type="button" onClick={close}>
-          Cancel
-        </button>
+        <Button label="Cancel" onClick={close} />
       </p>
     </DraftForm>
   );

@@ -6,6 +6,7 @@ import type { SelectedKey, StoredValue } from './selected-key.js';
 import { canWrite } from './permissions.js';
 import { rules } from './session.js';
 import { ValueView } from './value-view.js';
+import { Button } from '../components/layout.js';
 
 export function HistoryView({ selected }: { selected: SelectedKey }) {
   const versions = selected.versions.value;
@@ -13,12 +14,11 @@ export function HistoryView({ selected }: { selected: SelectedKey }) {
   if (versions === null) {
     return (
       <p class="history">
-        <button type="button" class="plain-button" onClick={() => void selected.readVersions()}>
-          History
-        </button>
+        <Button label="History" class="plain-button" onClick={() => void selected.readVersions()} />
       </p>
     );
   }
+  const currentVersion = selected.stored.value?.version;
   const show = async ({ version }: HistoryEntry) => {
     past.value = await selected.readPastVersion(version);
   };
@@ -30,13 +30,7 @@ export function HistoryView({ selected }: { selected: SelectedKey }) {
       ) : (
         <ol class="versions">
           {versions.map((entry) => (
-            <li key={entry.version}>
-              <Version
-                entry={entry}
-                currentVersion={selected.stored.value?.version}
-                show={() => void show(entry)}
-              />
-            </li>
+            <Version key={entry.version} {...{ entry, currentVersion }} show={() => void show(entry)} />
           ))}
         </ol>
       )}
@@ -54,30 +48,26 @@ interface VersionProps {
 }
 
 function Version({ entry: { version, deleted, created, bytes: size }, currentVersion, show }: VersionProps) {
-  const what = deleted ? 'deleted' : `${formatBytes(size)}${created === true ? ', created' : ''}`;
+  const summary = deleted ? 'deleted' : `${formatBytes(size)}${created === true ? ', created' : ''}`;
   return (
-    <>
+    <li>
       <code>{version}</code>
-      <span class="quiet">{what}</span>
+      <span class="quiet">{summary}</span>
       {version === currentVersion ? <span class="quiet">current</span> : null}
       {deleted || version === currentVersion ? null : (
-        <button type="button" class="plain-button" onClick={show} aria-label={`Show version ${version}`}>
-          Show
-        </button>
+        <Button label="Show" class="plain-button" onClick={show} aria-label={`Show version ${version}`} />
       )}
-    </>
+    </li>
   );
 }
 
-function PastVersion({
-  selected,
-  stored,
-  onClose,
-}: {
+interface PastVersionProps {
   selected: SelectedKey;
   stored: StoredValue;
   onClose: () => void;
-}) {
+}
+
+function PastVersion({ selected, stored, onClose }: PastVersionProps) {
   const restore = async () => {
     const isDone = await selected.put(stored);
     if (isDone || selected.conflict.value !== null) onClose();
@@ -87,13 +77,13 @@ function PastVersion({
       <h3>Version {stored.version}</h3>
       <p class="actions">
         {canWrite(rules.value, 'write', selected.key) ? (
-          <button type="button" onClick={() => void restore()} disabled={selected.isWriting.value}>
-            Restore this version
-          </button>
+          <Button
+            label="Restore this version"
+            onClick={() => void restore()}
+            disabled={selected.isWriting.value}
+          />
         ) : null}
-        <button type="button" onClick={onClose}>
-          Close
-        </button>
+        <Button label="Close" onClick={onClose} />
       </p>
       <ValueView stored={stored} name={selected.key} />
     </div>

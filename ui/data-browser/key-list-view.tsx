@@ -1,6 +1,6 @@
 /** Paginated list of the keys in a folder. Rows are links, so opening in a new tab and Back both work. */
 import { useEffect, useRef } from 'preact/hooks';
-import { Icon } from '../components/layout.js';
+import { Icon, Button, ErrorMessage } from '../components/layout.js';
 import { currentRoute } from './router.js';
 import { startNewKey, keyList, filterByPrefix } from './app-state.js';
 import { pageSize, type KeyPage, type Row } from './key-list.js';
@@ -21,19 +21,11 @@ export function KeyListView() {
     <section class="card keys" aria-labelledby="keys-title">
       <div class="head">
         <h2 id="keys-title">Keys</h2>
-        {mayCreate() ? (
-          <button type="button" onClick={startNewKey}>
-            New key
-          </button>
-        ) : null}
+        {mayCreate() ? <Button label="New key" onClick={startNewKey} /> : null}
       </div>
       <Breadcrumbs prefix={prefix} />
       <PrefixField prefix={prefix} />
-      {keyList.failure.value === '' ? null : (
-        <p class="failure" role="alert">
-          {keyList.failure.value}
-        </p>
-      )}
+      <ErrorMessage message={keyList.failure.value} />
       {page === null ? null : (
         <div class={isStale ? 'stale' : ''} aria-busy={isStale}>
           <Rows page={page} />
@@ -77,16 +69,13 @@ function PrefixField({ prefix }: { prefix: string }) {
   }, [prefix]);
   const typed = () => {
     clearTimeout(timer.current);
-    timer.current = window.setTimeout(() => {
-      filterByPrefix(field.current?.value ?? '');
-    }, debounceMs);
+    timer.current = window.setTimeout(() => filterByPrefix(field.current?.value ?? ''), debounceMs);
   };
   const submit = (event: Event) => {
     event.preventDefault();
     clearTimeout(timer.current);
     const key = field.current?.value ?? '';
-    location.hash =
-      key === '' ? formatRoute({ prefix: '' }) : formatRoute({ prefix: parentPrefix(key), key });
+    location.hash = formatRoute(key === '' ? { prefix: '' } : { prefix: parentPrefix(key), key });
   };
   return (
     <form class="prefix" role="search" onSubmit={submit}>
@@ -114,27 +103,17 @@ function PrefixField({ prefix }: { prefix: string }) {
 }
 
 function Rows({ page }: { page: KeyPage }) {
-  const { rows, prefix, after, isPartial } = page;
-  if (rows.length === 0) {
-    return (
-      <p class="quiet empty">
-        {isPartial
-          ? 'You do not have permission to read keys with this prefix.'
-          : 'No keys match this prefix.'}
-      </p>
-    );
-  }
+  const { rows, isPartial } = page;
+  if (rows.length === 0 && isPartial)
+    return <p class="quiet empty">You do not have permission to read keys with this prefix.</p>;
+  if (rows.length === 0) return <p class="quiet empty">No keys match this prefix.</p>;
   // Make the list a single tab stop, so that reaching the value does not take 100 Tab presses.
   const stop = Math.max(0, rows.findIndex(isOpen));
   return (
     <ul class="rows" onKeyDown={moveFocus}>
       {rows.map((row, index) => (
         <li key={row.key ?? `${row.prefix} folder`}>
-          <RowLink
-            {...{ row, prefix, after }}
-            isChanged={page.changed.has(row.key ?? '')}
-            isTabStop={index === stop}
-          />
+          <RowLink row={row} page={page} isTabStop={index === stop} />
         </li>
       ))}
     </ul>
@@ -145,29 +124,23 @@ function isOpen({ key }: Row): boolean {
   return key !== undefined && key === currentRoute.value.key;
 }
 
-interface RowLinkProps {
-  row: Row;
-  prefix: string;
-  after: string;
-  isChanged: boolean;
-  isTabStop: boolean;
-}
-
-function RowLink({ row, prefix, after, isChanged, isTabStop }: RowLinkProps) {
-  const inside = parentPrefix(prefix).length;
+function RowLink({ row, page, isTabStop }: { row: Row; page: KeyPage; isTabStop: boolean }) {
+  const { prefix, after, changed } = page;
+  const folderLength = parentPrefix(prefix).length;
   const tabindex = isTabStop ? 0 : -1;
   if (row.key === undefined) {
-    const { prefix: child = '' } = row;
+    const { prefix: folder = '' } = row;
     return (
-      <a class="row folder" href={formatRoute({ prefix: child })} tabindex={tabindex}>
+      <a class="row folder" href={formatRoute({ prefix: folder })} tabindex={tabindex}>
         <Icon path="M1.5 3h5l1.5 2h6.5v8h-13Z" />
         <span class="key">
-          <KeyText text={elideMiddle(child.slice(inside), maxNameLength)} />
+          <KeyText text={elideMiddle(folder.slice(folderLength), maxNameLength)} />
         </span>
       </a>
     );
   }
   const { key, version } = row;
+  const isChanged = changed.has(key);
   return (
     <a
       class="row"
@@ -177,7 +150,9 @@ function RowLink({ row, prefix, after, isChanged, isTabStop }: RowLinkProps) {
     >
       <Icon path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
       <span class="key">
-        <KeyText text={elideMiddle(key.length > inside ? key.slice(inside) : key, maxNameLength)} />
+        <KeyText
+          text={elideMiddle(key.length > folderLength ? key.slice(folderLength) : key, maxNameLength)}
+        />
       </span>
       {isChanged ? <span key={version} class="changed" title="Changed since this page was opened" /> : null}
     </a>
@@ -197,13 +172,10 @@ function moveFocus(event: KeyboardEvent): void {
 }
 
 function Pagination({ page: { rows, prefix, after, next, isPartial } }: { page: KeyPage }) {
-  const note = isPartial
-    ? 'Showing only the keys and prefixes that you can read.'
-    : countText(rows.length, next);
   return (
     <div class="more">
       <p class="note" role="status">
-        {note}
+        {isPartial ? 'Showing only the keys and prefixes that you can read.' : countText(rows.length, next)}
       </p>
       {after === '' ? null : (
         <a href={formatRoute({ prefix })} onClick={toTop}>

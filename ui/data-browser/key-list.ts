@@ -4,6 +4,7 @@ import { listKeys } from '../../client/src/index.js';
 import { canList, readablePatternsUnder, type Rule } from './permissions.js';
 import { delimiter, type Route } from './route.js';
 import { client, handleError } from './session.js';
+import { RefreshTimer } from './refresh-timer.js';
 
 /** A list entry: either a key with its version, or a common `prefix` shown as a folder. */
 export interface Row {
@@ -25,23 +26,18 @@ export interface KeyPage {
 }
 
 export const pageSize = 100;
-const minRefreshDelayMs = 250;
-/** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
-const refreshDelayFactor = 10;
 
 export class KeyList {
   /** The loaded page, or null if none is available. */
   readonly current = signal<KeyPage | null>(null);
   readonly failure = signal('');
   private abort = new AbortController();
-  private timer = 0;
-  private loadMs = 0;
+  private readonly timer = new RefreshTimer();
   private shown: { route: Route; rules: readonly Rule[] } | null = null;
 
   async show(route: Route, rules: readonly Rule[]): Promise<void> {
     this.shown = { route, rules };
-    clearTimeout(this.timer);
-    this.timer = 0;
+    this.timer.cancel();
     this.abort.abort();
     this.abort = new AbortController();
     const { signal: abortSignal } = this.abort;
@@ -60,19 +56,14 @@ export class KeyList {
       // Do not keep showing the rows of a different page.
       if (!isSame) this.current.value = null;
     }
-    this.loadMs = performance.now() - startedAt;
+    this.timer.loadMs = performance.now() - startedAt;
   }
 
   /** Schedules a throttled reload. */
   refresh(): void {
-    if (this.timer !== 0 || this.shown === null) return;
-    this.timer = window.setTimeout(
-      () => {
-        this.timer = 0;
-        if (this.shown !== null) void this.show(this.shown.route, this.shown.rules);
-      },
-      Math.max(minRefreshDelayMs, this.loadMs * refreshDelayFactor),
-    );
+    const { shown } = this;
+    // `show` cancels the timer, so `shown` is still current when the timer fires.
+    if (shown !== null) this.timer.schedule(() => this.show(shown.route, shown.rules));
   }
 
   private async read(
@@ -90,12 +81,8 @@ export class KeyList {
     // One extra row shows whether another page follows.
     const page = { after: after === '' ? undefined : after, pageSize: pageSize + 1 };
     let last: string | undefined;
-    for await (const { key, version } of listKeys(client(), {
-      prefix,
-      delimiter,
-      ...page,
-      signal: abortSignal,
-    })) {
+    const keys = listKeys(client(), { prefix, delimiter, ...page, signal: abortSignal });
+    for await (const { key, version } of keys) {
       if (rows.length === pageSize) return { rows, next: last, isPartial: false };
       rows.push(version === undefined ? { prefix: key } : { key, version });
       last = key;

@@ -1,6 +1,6 @@
 /** Detail pane for one key: its value, placement and history, and the actions that the user is permitted. */
 import { useEffect, useRef } from 'preact/hooks';
-import { DetailItem } from '../components/layout.js';
+import { DetailItem, Button, ErrorMessage } from '../components/layout.js';
 import { formatBytes, formatDuration, formatList } from '../components/format.js';
 import { currentRoute } from './router.js';
 import { ConflictView } from './conflict-view.js';
@@ -28,11 +28,7 @@ export function KeyView({ selected }: { selected: SelectedKey }) {
       <h2 id="key-title" class="key-title" ref={title} tabindex={-1}>
         <KeyText text={selected.key} />
       </h2>
-      {selected.failure.value === '' ? null : (
-        <p class="failure" role="alert">
-          {selected.failure.value}
-        </p>
-      )}
+      <ErrorMessage message={selected.failure.value} />
       <Content selected={selected} />
     </section>
   );
@@ -48,7 +44,7 @@ function Content({ selected }: { selected: SelectedKey }) {
       {selected.state.value === 'absent' ? <MissingKey selected={selected} /> : null}
       {stored === null ? null : (
         <>
-          <KeyDetails selected={selected} />
+          <KeyDetails selected={selected} stored={stored} />
           <Actions selected={selected} />
           <UndoNotice selected={selected} />
           <ValueView stored={stored} name={selected.key} />
@@ -65,10 +61,7 @@ function UndoNotice({ selected }: { selected: SelectedKey }) {
   if (previous === null) return null;
   return (
     <p class="taken" role="status">
-      Saved.{' '}
-      <button type="button" class="plain-button" onClick={() => void selected.put(previous)}>
-        Undo
-      </button>
+      Saved. <Button label="Undo" class="plain-button" onClick={() => void selected.put(previous)} />
     </p>
   );
 }
@@ -81,30 +74,21 @@ function MissingKey({ selected }: { selected: SelectedKey }) {
       <p role="status">{previous === null ? 'Key not found.' : 'Key deleted.'}</p>
       <p class="actions">
         {previous !== null && mayPut ? (
-          <button type="button" onClick={() => void selected.put(toDraft(previous))}>
-            Undo delete
-          </button>
+          <Button label="Undo delete" onClick={() => void selected.put(toDraft(previous))} />
         ) : null}
-        {mayPut ? (
-          <button type="button" onClick={() => (selected.isEditing.value = true)}>
-            Create key
-          </button>
-        ) : null}
+        {mayPut && <Button label="Create key" onClick={() => (selected.isEditing.value = true)} />}
       </p>
     </div>
   );
 }
 
 /** Converts a deleted value to a draft that recreates it with the TTL remaining when it was last read. */
-function toDraft(stored: StoredValue): Draft {
-  const { bytes: value, type, expiresIn } = stored;
-  return { bytes: value, type, ttl: expiresIn === null ? undefined : Math.ceil(expiresIn) };
+function toDraft({ bytes, type, expiresIn }: StoredValue): Draft {
+  return { bytes, type, ttl: expiresIn === null ? undefined : Math.ceil(expiresIn) };
 }
 
-function KeyDetails({ selected }: { selected: SelectedKey }) {
-  const stored = selected.stored.value;
+function KeyDetails({ selected, stored }: { selected: SelectedKey; stored: StoredValue }) {
   const placement = selected.placement.value;
-  if (stored === null) return null;
   const { type, version, expiresIn } = stored;
   const others = placement?.voters.filter(({ id }) => id !== placement.primary).map(({ id }) => id) ?? [];
   return (
@@ -139,16 +123,8 @@ function Actions({ selected }: { selected: SelectedKey }) {
   if (selected.isConfirmingDelete.value) return <DeleteConfirmation selected={selected} />;
   return (
     <p class="actions">
-      {mayPut ? (
-        <button type="button" onClick={() => (selected.isEditing.value = true)}>
-          Edit
-        </button>
-      ) : null}
-      {mayDelete ? (
-        <button type="button" onClick={() => (selected.isConfirmingDelete.value = true)}>
-          Delete
-        </button>
-      ) : null}
+      {mayPut && <Button label="Edit" onClick={() => (selected.isEditing.value = true)} />}
+      {mayDelete && <Button label="Delete" onClick={() => (selected.isConfirmingDelete.value = true)} />}
     </p>
   );
 }
@@ -170,9 +146,7 @@ function DeleteConfirmation({ selected }: { selected: SelectedKey }) {
       <button type="button" class="grave" onClick={() => void remove()} ref={confirmButton}>
         Delete
       </button>
-      <button type="button" onClick={cancel}>
-        Cancel
-      </button>
+      <Button label="Cancel" onClick={cancel} />
     </p>
   );
 }

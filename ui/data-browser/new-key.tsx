@@ -4,17 +4,18 @@ import { useRef } from 'preact/hooks';
 import { currentRoute } from './router.js';
 import { isCreating } from './app-state.js';
 import { DraftForm } from './draft-form.js';
-import { SelectedKey } from './selected-key.js';
+import { SelectedKey, type Draft } from './selected-key.js';
 import { formatRoute, parentPrefix } from './route.js';
 import { canWrite } from './permissions.js';
 import { rules } from './session.js';
-import { ValueFields, type FieldValues } from './value-fields.js';
+import { ValueFields } from './value-fields.js';
 import { clearUnsaved } from './unsaved-changes.js';
+import { Button, ErrorMessage } from '../components/layout.js';
 
 export function NewKey() {
   const name = useRef<HTMLInputElement>(null);
   const ttl = useRef<HTMLInputElement>(null);
-  const given = useSignal<FieldValues | null>(null);
+  const draft = useSignal<Draft | null>(null);
   const problem = useSignal('');
   const isWriting = useSignal(false);
   const close = () => {
@@ -23,7 +24,7 @@ export function NewKey() {
   };
   const submit = async () => {
     const key = name.current?.value ?? '';
-    if (given.value === null || key === '') return;
+    if (draft.value === null || key === '') return;
     if (!canWrite(rules.value, 'write', key)) {
       problem.value = 'You do not have permission to write this key.';
       return;
@@ -31,7 +32,7 @@ export function NewKey() {
     isWriting.value = true;
     const selected = new SelectedKey(key);
     const seconds = ttl.current?.value ?? '';
-    const isDone = await selected.put({ ...given.value, ttl: seconds === '' ? undefined : Number(seconds) });
+    const isDone = await selected.put({ ...draft.value, ttl: seconds === '' ? undefined : Number(seconds) });
     isWriting.value = false;
     if (isDone) {
       close();
@@ -56,23 +57,17 @@ export function NewKey() {
             defaultValue={currentRoute.value.prefix}
           />
         </label>
-        <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (given.value = values)} />
+        <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (draft.value = values)} />
         <label class="field short">
           <span>TTL (seconds)</span>
           <input type="number" ref={ttl} min={1} placeholder="No expiry" />
         </label>
-        {problem.value === '' ? null : (
-          <p class="failure" role="alert">
-            {problem.value}
-          </p>
-        )}
+        <ErrorMessage message={problem.value} />
         <p class="actions">
           <button type="submit" class="main-button" disabled={isWriting.value}>
             {isWriting.value ? 'Creating…' : 'Create'}
           </button>
-          <button type="button" onClick={close}>
-            Cancel
-          </button>
+          <Button label="Cancel" onClick={close} />
         </p>
       </DraftForm>
     </section>

@@ -21,11 +21,8 @@ export function parseRoute(hash: string): Route {
   const fields = new URLSearchParams(hash.replace(/^#/, ''));
   const key = fields.get('key');
   const known = key === null || key === '' ? null : key;
-  return {
-    prefix: fields.get('in') ?? parentPrefix(known ?? ''),
-    after: fields.get('after') ?? '',
-    key: known,
-  };
+  const prefix = fields.get('in') ?? parentPrefix(known ?? '');
+  return { prefix, after: fields.get('after') ?? '', key: known };
 }
 
 /** Formats a route as a URL fragment. */

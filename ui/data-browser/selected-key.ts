@@ -16,6 +16,7 @@ import {
   type Placement,
 } from '../../client/src/index.js';
 import { client, handleError } from './session.js';
+import { RefreshTimer } from './refresh-timer.js';
 
 export interface StoredValue {
   version: string;
@@ -43,9 +44,6 @@ export interface Conflict {
 export type KeyState = 'loading' | 'shown' | 'absent' | 'failed';
 
 const maxVersions = 20;
-const minRefreshDelayMs = 250;
-/** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
-const refreshDelayFactor = 10;
 
 export class SelectedKey {
   readonly state = signal<KeyState>('loading');
@@ -64,22 +62,23 @@ export class SelectedKey {
   /** Whether the key has changed since the displayed value was loaded. */
   readonly isOutdated = signal(false);
   private readonly abort = new AbortController();
-  private timer = 0;
-  private loadMs = 0;
+  private readonly timer = new RefreshTimer();
 
   constructor(readonly key: string) {}
 
   close(): void {
-    clearTimeout(this.timer);
+    this.timer.cancel();
     this.abort.abort();
   }
 
-  /** Loads and displays the current value. While `hasPendingChange`, a newer version only sets `isOutdated`. */
+  /**
+   * Loads and displays the current value. While `hasPendingChange`, a newer version only sets `isOutdated`.
+   */
   async read(): Promise<void> {
     const startedAt = performance.now();
     await this.withErrorHandling(async () => {
-      const current = await this.current();
-      this.loadMs = performance.now() - startedAt;
+      const current = await this.readValue();
+      this.timer.loadMs = performance.now() - startedAt;
       if (this.hasPendingChange && current?.version !== this.stored.peek()?.version) {
         this.isOutdated.value = true;
         return;
@@ -91,14 +90,7 @@ export class SelectedKey {
 
   /** Schedules a throttled reload after a watch event. */
   changed(): void {
-    if (this.isWriting.peek() || this.timer !== 0) return;
-    this.timer = window.setTimeout(
-      () => {
-        this.timer = 0;
-        void this.read();
-      },
-      Math.max(minRefreshDelayMs, this.loadMs * refreshDelayFactor),
-    );
+    if (!this.isWriting.peek()) this.timer.schedule(() => this.read());
   }
 
   /** Whether a change is pending. It must apply to the version that the user saw, so that version is kept. */
@@ -127,8 +119,7 @@ export class SelectedKey {
 
   /** Returns the value of an earlier version, or null if it is no longer available. */
   async readPastVersion(version: string): Promise<StoredValue | null> {
-    const found = await this.withErrorHandling(async () => this.valueOf(version));
-    return found ?? null;
+    return (await this.withErrorHandling(() => this.readValue(version))) ?? null;
   }
 
   /**
@@ -175,10 +166,10 @@ export class SelectedKey {
         await write();
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error;
-        this.conflict.value = { draft, current: await this.current() };
+        this.conflict.value = { draft, current: await this.readValue() };
         return false;
       }
-      this.display(await this.current());
+      this.display(await this.readValue());
       this.previous.value = before;
       if (this.versions.peek() !== null) await this.readVersions();
       return true;
@@ -195,11 +186,7 @@ export class SelectedKey {
     this.state.value = current === null ? 'absent' : 'shown';
   }
 
-  private current(): Promise<StoredValue | null> {
-    return this.valueOf(undefined);
-  }
-
-  private async valueOf(version: string | undefined): Promise<StoredValue | null> {
+  private async readValue(version?: string): Promise<StoredValue | null> {
     const entry = await inspect(client(), this.key, { version, signal: this.abort.signal });
     if (entry === undefined) return null;
     const { value, contentType: type, expiresIn = null } = entry;

@@ -3,11 +3,8 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
 import { prettyPrintJson } from './format-value.js';
-
-export interface FieldValues {
-  bytes: Uint8Array<ArrayBuffer>;
-  type: string;
-}
+import { Button } from '../components/layout.js';
+import type { Draft } from './selected-key.js';
 
 interface ValueFieldsProps {
   /** Initial text, or null if the value cannot be edited as text. */
@@ -16,7 +13,7 @@ interface ValueFieldsProps {
   lineEnd: '\n' | '\r\n';
   type: string;
   /** Called with the current input, or with null if there is no value to store. */
-  changed: (values: FieldValues | null) => void;
+  changed: (values: Draft | null) => void;
 }
 
 const types = ['text/plain', 'application/json', 'application/octet-stream'];
@@ -62,9 +59,7 @@ export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }
       )}
       {lines > 1 || formatted === null || formatted === text.value ? null : (
         <p>
-          <button type="button" class="plain-button" onClick={() => (text.value = formatted)}>
-            Format JSON
-          </button>
+          <Button label="Format JSON" class="plain-button" onClick={() => (text.value = formatted)} />
         </p>
       )}
       {isInvalidJson ? <p class="warning">The value is not valid JSON.</p> : null}

@@ -12,6 +12,7 @@ import {
   decodeUtf8,
   type DisplayFormat,
 } from './format-value.js';
+import { Button } from '../components/layout.js';
 
 const formatLabels: Record<DisplayFormat, string> = { text: 'Text', json: 'JSON', hex: 'Hex' };
 const maxTextLength = 50_000;
@@ -39,21 +40,15 @@ export function ValueView({ stored, name }: ValueViewProps) {
       <div class="forms">
         <div role="group" aria-label="Show as" class="choice">
           {formats.map((one) => (
-            <button
-              type="button"
+            <Button
               key={one}
+              label={formatLabels[one]}
               aria-pressed={one === format}
-              onClick={() => {
-                chosen.value = one;
-              }}
-            >
-              {formatLabels[one]}
-            </button>
+              onClick={() => (chosen.value = one)}
+            />
           ))}
         </div>
-        <button type="button" class="plain-button" onClick={() => save(stored, name)}>
-          Download
-        </button>
+        <Button label="Download" class="plain-button" onClick={() => save(stored, name)} />
       </div>
       {stored.bytes.length === 0 ? (
         <p class="quiet">The value is empty.</p>
@@ -65,9 +60,10 @@ export function ValueView({ stored, name }: ValueViewProps) {
       {shown.isComplete ? null : (
         <p class="note">
           The value is truncated.{' '}
-          <button type="button" onClick={() => (isComplete.value = true)}>
-            Show all {formatBytes(stored.bytes.length)}
-          </button>
+          <Button
+            label={`Show all ${formatBytes(stored.bytes.length)}`}
+            onClick={() => (isComplete.value = true)}
+          />
         </p>
       )}
     </div>

@@ -12,7 +12,7 @@ export const connection = new Connection();
 export const hasSnapshot = computed(() => connection.snapshot.value !== null);
 
 /** Returns a signal for one part of the snapshot. Reading it throws until the first snapshot arrives. */
-function partOf<Name extends keyof ClusterSnapshot>(name: Name) {
+function snapshotField<Name extends keyof ClusterSnapshot>(name: Name) {
   return computed(() => {
     const { value: snapshot } = connection.snapshot;
     if (snapshot === null) throw new Error('no snapshot has been received yet');
@@ -20,15 +20,15 @@ function partOf<Name extends keyof ClusterSnapshot>(name: Name) {
   });
 }
 
-export const clusterSummary = partOf('head');
-export const workers = partOf('workers');
-export const heartbeatAges = partOf('ages');
-export const activeOperations = partOf('works');
-export const latency = partOf('latency');
-export const events = partOf('events');
+export const clusterSummary = snapshotField('head');
+export const workers = snapshotField('workers');
+export const heartbeatAges = snapshotField('ages');
+export const activeOperations = snapshotField('works');
+export const latency = snapshotField('latency');
+export const events = snapshotField('events');
 /** The controller's wall clock. */
-export const snapshotTime = partOf('at');
-const partitionTexts = partOf('partitions');
+export const snapshotTime = snapshotField('at');
+const partitionTexts = snapshotField('partitions');
 export const partitions = computed(() => partitionTexts.value.map(parsePartition));
 
 /** Key entered in the lookup field, or an empty string. */

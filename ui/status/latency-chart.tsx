@@ -28,14 +28,10 @@ const scale = computed(() => latencyScale(latency.value.slots));
 export function LatencyChart() {
   const figures = summarizeLatency();
   const words = figures.map(({ name, value }) => `${name} ${value}`).join(', ');
+  const label = `Write latency in the last ${minutes.value} minutes: ${words}`;
   return (
     <Card name="latency" title="Quorum write latency" note={<Figures figures={figures} />}>
-      <svg
-        class="chart"
-        role="img"
-        height={height}
-        aria-label={`Write latency in the last ${minutes.value} minutes: ${words}`}
-      >
+      <svg class="chart" role="img" height={height} aria-label={label}>
         <LatencyAxis />
         <TimeAxis />
         <EventMarkers />

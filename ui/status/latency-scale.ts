@@ -33,15 +33,11 @@ export function tickLabel(power: number): string {
 /** Groups slots with latency data into consecutive runs. */
 export function contiguousRanges(slots: readonly LatencySlot[]): LatencySlot[][] {
   const found: LatencySlot[][] = [];
-  let last: LatencySlot[] = [];
   for (const slot of slots) {
     if (slot.p50 === null) continue;
-    if (last.at(-1)?.slot === slot.slot - 1) {
-      last.push(slot);
-    } else {
-      last = [slot];
-      found.push(last);
-    }
+    const last = found.at(-1);
+    if (last?.at(-1)?.slot === slot.slot - 1) last.push(slot);
+    else found.push([slot]);
   }
   return found;
 }

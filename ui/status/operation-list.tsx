@@ -11,13 +11,12 @@ import {
 } from './state-labels.js';
 
 export function OperationList() {
+  const operations = activeOperations.value;
   return (
     <Card name="works" title="In progress" note={formatRemaining(clusterSummary.value)}>
       <ul>
-        {activeOperations.value.length === 0 ? (
-          <li class="quiet">{formatIdle(clusterSummary.value)}</li>
-        ) : null}
-        {activeOperations.value.map((operation) => (
+        {operations.length === 0 ? <li class="quiet">{formatIdle(clusterSummary.value)}</li> : null}
+        {operations.map((operation) => (
           <li key={`${operation.kind} ${operation.worker}`} class="work" data-kind={operation.kind}>
             <strong>{operationTitle(operation)}</strong>
             <span class="text">{operationDescription(operation)}</span>
@@ -36,6 +35,6 @@ function formatRemaining({ counts, remainingMs }: ClusterSummary): string {
 }
 
 function formatIdle({ condition, waitingFor }: ClusterSummary): string {
-  if (condition === 'stopped') return 'No operations in progress.';
-  return waitingFor === null ? 'No operations in progress.' : `Waiting for ${waitingFor}`;
+  const isWaiting = condition !== 'stopped' && waitingFor !== null;
+  return isWaiting ? `Waiting for ${waitingFor}` : 'No operations in progress.';
 }

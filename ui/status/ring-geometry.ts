@@ -39,23 +39,16 @@ export function pointAt(turn: number, radius: number): [x: number, y: number] {
 
 /** Returns the SVG path of a circular arc. */
 export function arc(from: number, to: number, radius: number): string {
-  const [startX, startY] = pointAt(from, radius);
-  const [endX, endY] = pointAt(to, radius);
   const large = to - from > 0.5 ? 1 : 0;
-  return `M${startX} ${startY}A${radius} ${radius} 0 ${large} 1 ${endX} ${endY}`;
+  const [start, end] = [pointAt(from, radius).join(' '), pointAt(to, radius).join(' ')];
+  return `M${start}A${radius} ${radius} 0 ${large} 1 ${end}`;
 }
 
 /** Returns the SVG path of an annular sector. */
 export function band(from: number, to: number, inner: number, outer: number): string {
   const large = to - from > 0.5 ? 1 : 0;
-  const [a, b] = pointAt(from, outer);
-  const [c, d] = pointAt(to, outer);
-  const [e, f] = pointAt(to, inner);
-  const [g, h] = pointAt(from, inner);
-  return (
-    `M${a} ${b}A${outer} ${outer} 0 ${large} 1 ${c} ${d}` +
-    `L${e} ${f}A${inner} ${inner} 0 ${large} 0 ${g} ${h}Z`
-  );
+  const [start, end] = [pointAt(to, inner).join(' '), pointAt(from, inner).join(' ')];
+  return `${arc(from, to, outer)}L${start}A${inner} ${inner} 0 ${large} 0 ${end}Z`;
 }
 
 export interface Run {

@@ -4,7 +4,11 @@
  * over the partitions.
  */
 import { computed } from '@preact/signals';
-import type { PartitionSnapshot, WorkerState } from '../../core/status-snapshot/cluster-snapshot.js';
+import type {
+  PartitionSnapshot,
+  WorkerState,
+  PartitionState,
+} from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatCount } from '../components/format.js';
 import { Card } from './card.js';
 import { partitions, selectedPartition, selectedWorker, selectPartition, workers } from './cluster-state.js';
@@ -17,18 +21,29 @@ import {
   segmentAt,
   groupIntoSegments,
   segmentStartAngle,
+  band,
+  consecutiveRuns,
 } from './ring-geometry.js';
-import {
-  segmentArcs,
-  bandOuter,
-  bandPath,
-  mostSevereState,
-  backgroundPath,
-  laneAt,
-  lanesInner,
-  movingPath,
-} from './ring-paths.js';
 import { describePartition, partitionStates, partitionLabels, shortName } from './state-labels.js';
+
+const bandInner = 174;
+const bandOuter = 190;
+const movingRadius = 195;
+const lanesOuter = 164;
+const lanesInner = 90;
+const laneMax = 18;
+/** Inner and outer band radius by state, so that unhealthy states differ in shape as well as color. */
+const shapes: Record<PartitionState, [inner: number, outer: number]> = {
+  full: [bandInner, bandOuter],
+  few: [bandInner, bandInner + 9],
+  under: [bandInner, bandInner + 9],
+  leaderless: [bandInner, bandOuter],
+  noQuorum: [bandInner, bandOuter + 8],
+  unreported: [bandInner + 6, bandInner + 10],
+  new: [bandInner + 6, bandInner + 10],
+};
+
+const backgroundPath = band(segmentStartAngle(0, 1), segmentStartAngle(1, 1), bandInner, bandOuter);
 
 /** Maximum number of distinguishable lanes. With more workers, only the selected worker gets a lane. */
 const lanesMax = 12;
@@ -53,9 +68,8 @@ function noteText(): string {
     workers.value.length <= lanesMax
       ? 'one lane per worker; thick marks primaries'
       : 'select a worker to see its replicas';
-  return partitionsPerSegment.value === 1
-    ? lanes
-    : `${lanes}; ${partitionsPerSegment.value} partitions per segment`;
+  const size = partitionsPerSegment.value;
+  return size === 1 ? lanes : `${lanes}; ${size} partitions per segment`;
 }
 
 function Dial() {
@@ -71,13 +85,7 @@ function Dial() {
       aria-valuemin={0}
       aria-valuemax={Math.max(0, last)}
       aria-valuenow={picked ?? 0}
-      aria-valuetext={
-        picked === null
-          ? last < 0
-            ? 'The ring is not initialized yet'
-            : 'No partition selected'
-          : describePartition(picked, partitions.value[picked], workers.value)
-      }
+      aria-valuetext={describeSelection(picked)}
       onKeyDown={keyPressed}
       onClick={clicked}
     >
@@ -90,13 +98,18 @@ function Dial() {
   );
 }
 
+function describeSelection(picked: number | null): string {
+  if (picked !== null) return describePartition(picked, partitions.value[picked], workers.value);
+  return partitions.value.length === 0 ? 'The ring is not initialized yet' : 'No partition selected';
+}
+
 function Band() {
   return (
     <>
       {partitionStates.map((state) => (
-        <path key={state} class={`segment ${state}`} d={bandPath(states.value, state)} />
+        <path key={state} class={`segment ${state}`} d={bandPath(state)} />
       ))}
-      <path class="moving" d={movingPath(segments.value)} />
+      <path class="moving" d={segmentArcs(({ moving }) => moving, movingRadius, 0.15)} />
     </>
   );
 }
@@ -126,8 +139,7 @@ function Lane({ id, state, worker, position, lanes }: LaneProps) {
   const { radius, pitch } = laneAt(position, lanes);
   const [x, y] = pointAt(0, radius);
   const isDim = selectedWorker.value !== null && selectedWorker.value !== id;
-  const where = (predicate: (partition: PartitionSnapshot) => boolean) =>
-    segmentArcs(segments.value, predicate, radius);
+  const where = (predicate: (partition: PartitionSnapshot) => boolean) => segmentArcs(predicate, radius);
   return (
     <g class={`lane ${state} ${isDim ? 'dim' : ''}`}>
       <path class="rail" d={arc(segmentStartAngle(0, 1), segmentStartAngle(1, 1), radius)} />
@@ -177,32 +189,26 @@ function CenterLabel() {
 
 function Legend() {
   const all = partitions.value;
+  const countOf = (name: PartitionState) => all.filter(({ state }) => state === name).length;
   const items = [
-    ...partitionStates.map((name) => ({
-      ...{ name, words: partitionLabels[name] },
-      count: all.filter(({ state }) => state === name).length,
-    })),
+    ...partitionStates.map((name) => ({ name, words: partitionLabels[name], count: countOf(name) })),
     { name: 'moving', words: 'moving', count: all.filter(({ moving }) => moving).length },
-  ];
+  ].filter(({ count }) => count > 0);
   return (
     <ul class="legend" aria-label="Partitions by state">
-      {items
-        .filter(({ count }) => count > 0)
-        .map(({ name, words, count }) => (
-          <li key={name}>
-            <span class={`swatch ${name}`} aria-hidden="true" />
-            <b>{formatCount(count)}</b> {words}
-          </li>
-        ))}
+      {items.map(({ name, words, count }) => (
+        <li key={name}>
+          <span class={`swatch ${name}`} aria-hidden="true" />
+          <b>{formatCount(count)}</b> {words}
+        </li>
+      ))}
     </ul>
   );
 }
 
 function needlePath(partition: number): string {
-  const turn = segmentStartAngle(
-    Math.floor(partition / partitionsPerSegment.value) + 0.5,
-    segments.value.length,
-  );
+  const segment = Math.floor(partition / partitionsPerSegment.value);
+  const turn = segmentStartAngle(segment + 0.5, segments.value.length);
   return `M${pointAt(turn, lanesInner - 6).join(' ')}L${pointAt(turn, bandOuter + 8).join(' ')}`;
 }
 
@@ -225,4 +231,37 @@ function clicked(event: MouseEvent): void {
   // Among the segment's partitions, select the one that determines its color.
   const offset = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
   selectPartition(segment * partitionsPerSegment.value + offset);
+}
+
+/** Returns the most severe state among the partitions in a segment. */
+function mostSevereState(segment: readonly PartitionSnapshot[]): PartitionState {
+  const ranks = segment.map(({ state }) => partitionStates.indexOf(state));
+  return partitionStates[Math.max(0, ...ranks)] ?? 'full';
+}
+
+/** Returns one path for all segments in state `wanted`. */
+function bandPath(wanted: PartitionState): string {
+  const { length } = states.value;
+  // With many segments, widen unhealthy ones so that they stand out.
+  const space = length <= 128 ? 0.06 : wanted === 'full' ? 0.12 : -0.2;
+  const [inner, outer] = shapes[wanted];
+  const angle = (index: number) => segmentStartAngle(index, length);
+  const sector = (index: number) => band(angle(index + space), angle(index + 1 - space), inner, outer);
+  return states.value.map((state, index) => (state === wanted ? sector(index) : '')).join('');
+}
+
+/** Returns arcs over the segments that contain a matching partition, inset by `space` at both ends. */
+function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radius: number, space = 0.08) {
+  const { length } = segments.value;
+  return consecutiveRuns(length, (index) => segments.value[index]?.some(predicate) === true)
+    .map(({ from, to }) =>
+      arc(segmentStartAngle(from + space, length), segmentStartAngle(to - space, length), radius),
+    )
+    .join('');
+}
+
+/** Returns the radius and spacing of lane `position` out of `lanes`. Lane 0 is the outermost. */
+function laneAt(position: number, lanes: number): { radius: number; pitch: number } {
+  const pitch = Math.min(laneMax, (lanesOuter - lanesInner) / lanes);
+  return { radius: lanesOuter - pitch * (position + 0.5), pitch };
 }

@@ -71,30 +71,20 @@ export function describePartition(
 }
 
 export function operationTitle({ kind, worker, partitions: count }: OperationSnapshot): string {
-  switch (kind) {
-    case 'first':
-      return `Initializing ${formatPartitionCount(count)}`;
-    case 'failover':
-      return `Failover of ${formatPartitionCount(count)}`;
-    case 'move':
-      return `Transferring the primary of ${formatPartitionCount(count)}`;
-    case 'replace':
-      return `Replacing a replica of ${formatPartitionCount(count)}`;
-    case 'copy':
-      return `Copying ${formatPartitionCount(count)} to ${worker}`;
-    case 'absence':
-      return `${worker} is unavailable`;
-  }
+  const partitions = formatPartitionCount(count);
+  const titles: Record<OperationSnapshot['kind'], string> = {
+    first: `Initializing ${partitions}`,
+    failover: `Failover of ${partitions}`,
+    move: `Transferring the primary of ${partitions}`,
+    replace: `Replacing a replica of ${partitions}`,
+    copy: `Copying ${partitions} to ${worker}`,
+    absence: `${worker} is unavailable`,
+  };
+  return titles[kind];
 }
 
-export function operationDescription({
-  kind,
-  partitions: count,
-  done,
-  elapsedMs,
-  remainingMs,
-  lagEntries,
-}: OperationSnapshot): string {
+export function operationDescription(operation: OperationSnapshot): string {
+  const { kind, partitions: count, done, elapsedMs, remainingMs, lagEntries } = operation;
   if (kind === 'absence') {
     const away = elapsedMs === null ? '' : `for ${formatDuration(elapsedMs)}`;
     if (remainingMs === null) return `${away}; no other worker can host its ${formatCount(count)} replicas`;
@@ -110,13 +100,8 @@ export function operationDescription({
 }
 
 /** Returns the progress of an operation, from 0 to 1. */
-export function operationProgress({
-  kind,
-  partitions: count,
-  done,
-  elapsedMs,
-  remainingMs,
-}: OperationSnapshot): number {
+export function operationProgress(operation: OperationSnapshot): number {
+  const { kind, partitions: count, done, elapsedMs, remainingMs } = operation;
   if (kind !== 'absence') return count === 0 ? 0 : done / count;
   if (elapsedMs === null || remainingMs === null) return 0;
   return elapsedMs / Math.max(1, elapsedMs + remainingMs);

@@ -155,11 +155,9 @@ function Cell({ name, modifier = '', children }: CellProps) {
 /** Heartbeat age cell. A separate component because it updates more often than the rest of the row. */
 function HeartbeatCell({ index }: { index: number }) {
   const age = heartbeatAges.value[index] ?? null;
+  const isLate = age !== null && age > clusterSummary.value.heartbeatTimeoutMs;
   return (
-    <Cell
-      name="heartbeat"
-      modifier={age !== null && age > clusterSummary.value.heartbeatTimeoutMs ? 'late' : ''}
-    >
+    <Cell name="heartbeat" modifier={isLate ? 'late' : ''}>
       {age === null ? dash : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
     </Cell>
   );

@@ -30,15 +30,10 @@ export class Auditor {
     return isBacklogged === true && (level === 'writes' || level === 'all');
   }
 
-  denied(
-    subject: string,
-    auth: AuthContext,
-    apiRequest: ApiRequest,
-    { permission, status, isPermissive }: Denial,
-  ): void {
+  denied(subject: string, auth: AuthContext, apiRequest: ApiRequest, denial: Denial): void {
+    const { permission, status, isPermissive } = denial;
     if (this.log.level === 'none') return;
-    const [first] = requiredPermissions(apiRequest);
-    const missing = permission ?? first;
+    const missing = permission ?? requiredPermissions(apiRequest)[0];
     const action =
       missing === undefined ? { verb: apiRequest.type } : { verb: missing.verb, ...permissionScope(missing) };
     const audit = isPermissive ? 'would-deny' : 'denied';

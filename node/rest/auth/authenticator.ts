@@ -25,15 +25,15 @@ import { ClientRateLimiter } from './token-bucket.js';
 
 export interface AuthenticatorOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
-  isInternal(authorization: string): boolean;
+  isInternal: (authorization: string) => boolean;
   /** Instructions for obtaining a token, appended to authentication errors. */
   help: string;
   /** Returns the wall-clock time, in Unix milliseconds. */
-  wall(): number;
+  wall: () => number;
   /** Returns the monotonic time, in milliseconds. */
-  now(): number;
+  now: () => number;
   /** Returns the number of workers among which rate limits are divided. */
-  workers(): number;
+  workers: () => number;
 }
 
 const maxCachedClients = 10_000;
@@ -85,16 +85,12 @@ export class Authenticator {
   }
 
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
-  identify(
-    authorization: string | null,
-    authCache: AuthenticationCache,
-    address: string,
-  ): AuthenticatedClient {
-    const last = authCache.client;
-    if (last !== null && authCache.authorization === authorization && this.isCurrent(last)) return last;
-    const client = this.find(authorization, authCache.authorization === authorization ? last : null, address);
-    authCache.authorization = authorization;
-    authCache.client = client;
+  identify(authorization: string | null, cache: AuthenticationCache, address: string): AuthenticatedClient {
+    const last = cache.client;
+    if (last !== null && cache.authorization === authorization && this.isCurrent(last)) return last;
+    const client = this.find(authorization, cache.authorization === authorization ? last : null, address);
+    cache.authorization = authorization;
+    cache.client = client;
     return client;
   }
 
@@ -227,22 +223,15 @@ export class Authenticator {
     if (limits === null) return null;
     const cached = this.rateLimiters.get(subject);
     if (cached !== undefined) return cached;
-    const { options } = this;
-    const rateLimiter = new ClientRateLimiter(
-      limits,
-      () => options.workers(),
-      () => options.now(),
-    );
+    const rateLimiter = new ClientRateLimiter(limits, this.options.workers, this.options.now);
     if (this.rateLimiters.size >= maxCachedClients) this.rateLimiters.clear();
     this.rateLimiters.set(subject, rateLimiter);
     return rateLimiter;
   }
 
   private internalClient(): AuthenticatedClient {
-    return {
-      ...createBuiltInClient({ subject: 'a cluster process', access: [], rules: monitorRules }),
-      generation: this.generation,
-    };
+    const identity = { subject: 'a cluster process', access: [], rules: monitorRules };
+    return { ...createBuiltInClient(identity), generation: this.generation };
   }
 
   private unauthenticatedError(reason: string): KvorumError {
@@ -278,12 +267,12 @@ function tokenName(hash: string): string {
   return `the token with the hash ${hash.slice(0, 8)}…`;
 }
 
-const perSecondMax = 200;
+const verificationsPerSecondMax = 200;
 /**
  * Number of failed token verifications after which an IP address is blocked. Legitimate clients cause no such
  * failures.
  */
-const forgedMax = 20;
+const failuresPerAddressMax = 20;
 const blockSeconds = 10;
 
 /**
@@ -300,7 +289,7 @@ class VerificationLimiter {
    * the address is blocked.
    */
   acquire(address: string): void {
-    if (this.started >= perSecondMax || (this.forged.get(address) ?? 0) >= forgedMax)
+    if (this.started >= verificationsPerSecondMax || (this.forged.get(address) ?? 0) >= failuresPerAddressMax)
       throw new KvorumError(
         'overloaded',
         'Nothing was applied: too many new tokens are being verified. Retry later.',

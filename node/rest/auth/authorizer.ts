@@ -35,11 +35,7 @@ export interface AuthenticatedClient extends ClientIdentity {
 }
 
 /** Identity of a client that uses the loopback authentication bypass without a token. */
-export const loopbackIdentity: ClientIdentity = {
-  subject: 'a loopback client in the pod',
-  access: [],
-  rules: [{ keys: ['*'], verbs: accessVerbs }],
-};
+export const loopbackIdentity = { ...anonymousIdentity, subject: 'a loopback client in the pod' };
 
 /** Per-connection cache of the last `Authorization` header and the client that it identified. */
 export interface AuthenticationCache {
@@ -105,12 +101,7 @@ export interface RequestAuthorizer {
    *
    * @param status - The HTTP status; undefined if there is none, as for a row of an import.
    */
-  complete(
-    auth: AuthContext,
-    apiRequest: ApiRequest,
-    status: number | undefined,
-    responseBytes?: number,
-  ): void;
+  complete(auth: AuthContext, request: ApiRequest, status: number | undefined, responseBytes?: number): void;
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
   identify(authorization: string | null, address: string): ClientIdentity;
   /** Resolves once any pending signature verification of the token has finished. Never rejects. */

@@ -16,27 +16,25 @@ import {
   anonymousIdentity,
   loopbackIdentity,
   VerificationPendingError,
-  type AuthenticationCache,
   type RequestAuthorizer,
   type ClientIdentity,
   type AuthenticatedClient,
   type AuthContext,
 } from './authorizer.js';
-import { Authenticator, unauthenticatedSubject, createBuiltInClient } from './authenticator.js';
+import {
+  Authenticator,
+  unauthenticatedSubject,
+  createBuiltInClient,
+  type AuthenticatorOptions,
+} from './authenticator.js';
 import { formatPermission, isWriteRequest, requiredPermissions } from './required-permissions.js';
 
-export interface PolicyAuthorizerOptions {
-  /** Returns whether an `Authorization` header carries this cluster's internal token. */
-  isInternal(authorization: string): boolean;
+/**
+ * The omitted authenticator options default to the system clocks, one worker and generic token instructions.
+ */
+export interface PolicyAuthorizerOptions extends Partial<AuthenticatorOptions> {
+  isInternal: AuthenticatorOptions['isInternal'];
   audit: AuditSink;
-  /** Instructions for obtaining a token, appended to authentication errors. */
-  help?: string;
-  /** Returns the wall-clock time, in Unix milliseconds. */
-  wall?: () => number;
-  /** Returns the monotonic time, in milliseconds. */
-  now?: () => number;
-  /** Returns the number of workers among which rate limits are divided. Defaults to 1. */
-  workers?: () => number;
 }
 
 const defaultHelp =
@@ -62,7 +60,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   constructor(private readonly options: PolicyAuthorizerOptions) {
     this.auditor = new Auditor(options.audit);
     const { help = defaultHelp, wall = Date.now, now = () => performance.now(), workers = () => 1 } = options;
-    const isInternal = (authorization: string) => options.isInternal(authorization);
+    const { isInternal } = options;
     this.authenticator = new Authenticator({ isInternal, help, wall, now, workers }, () => this.changed());
   }
 
@@ -100,26 +98,18 @@ export class PolicyAuthorizer implements RequestAuthorizer {
     auth.client = client;
     const permission = client.permissions.findMissing(requiredPermissions(apiRequest));
     if (permission === null) return;
-    const error = new KvorumError(
-      'forbidden',
-      `Permission denied: ${client.subject} may not ${formatPermission(permission)}.`,
-    );
+    const detail = `Permission denied: ${client.subject} may not ${formatPermission(permission)}.`;
+    const error = new KvorumError('forbidden', detail);
     const isPermissive = this.mode === 'permissive';
-    this.auditor.denied(client.subject, auth, apiRequest, {
-      permission,
-      status: error.kind.status,
-      isPermissive,
-    });
+    const denial = { permission, status: error.kind.status, isPermissive };
+    this.auditor.denied(client.subject, auth, apiRequest, denial);
     if (!isPermissive) throw error;
     this.permissiveDenials.forbidden += 1;
   }
 
   permits({ client }: AuthContext, permission: RequiredPermission): boolean {
-    return (
-      this.mode === 'disabled' ||
-      this.mode === 'permissive' ||
-      client?.permissions.findMissing([permission]) === null
-    );
+    if (this.mode === 'disabled' || this.mode === 'permissive') return true;
+    return client?.permissions.findMissing([permission]) === null;
   }
 
   admit({ client = null }: AuthContext): void {
@@ -162,24 +152,16 @@ export class PolicyAuthorizer implements RequestAuthorizer {
       if (isPermissive) return;
       throw error;
     }
-    const { status } = error.kind;
-    this.auditor.denied(unauthenticatedSubject(auth.authorization), auth, apiRequest, {
-      permission: null,
-      status,
-      isPermissive,
-    });
+    const denial = { permission: null, status: error.kind.status, isPermissive };
+    this.auditor.denied(unauthenticatedSubject(auth.authorization), auth, apiRequest, denial);
     if (!isPermissive) throw error;
     this.permissiveDenials.unauthenticated += 1;
   }
 
   complete(auth: AuthContext, apiRequest: ApiRequest, status: number | undefined, responseBytes = 0): void {
     if (this.mode === 'disabled') return;
-    this.auditor.done(
-      () => auth.client?.subject ?? unauthenticatedSubject(auth.authorization),
-      auth,
-      apiRequest,
-      status,
-    );
+    const subject = () => auth.client?.subject ?? unauthenticatedSubject(auth.authorization);
+    this.auditor.done(subject, auth, apiRequest, status);
     this.charge(auth, responseBytes);
   }
 
@@ -187,12 +169,8 @@ export class PolicyAuthorizer implements RequestAuthorizer {
    * Authenticates a request. If it has a token, the token is used even on a loopback connection that needs
    * none, so that users can test the token's permissions.
    */
-  private authenticate({
-    authorization,
-    isLocal,
-    address,
-    authCache = createAuthCache(),
-  }: AuthContext): AuthenticatedClient {
+  private authenticate(auth: AuthContext): AuthenticatedClient {
+    const { authorization, isLocal, address, authCache = { authorization: null, client: null } } = auth;
     if (isLocal === true && authorization === null) return localClient;
     if (this.mode === null)
       throw new KvorumError(
@@ -218,8 +196,4 @@ export class PolicyAuthorizer implements RequestAuthorizer {
 
 function rateLimitError({ subject }: AuthenticatedClient): KvorumError {
   return new KvorumError('rate-limited', `Nothing was applied: rate limit exceeded for ${subject}.`);
-}
-
-function createAuthCache(): AuthenticationCache {
-  return { authorization: null, client: null };
 }

@@ -1,7 +1,7 @@
 /** Parameters, headers and error responses shared by operations in the OpenAPI specification. */
 import { errorKinds, type ErrorCode } from '../../../core/errors.js';
 import { versionPattern } from '../../service/versions.js';
-import { keySchema } from './schema-builders.js';
+import { keySchema, oneOf } from './schema-builders.js';
 
 const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };
 const etagPattern = '^"[1-9][0-9]*-[1-9][0-9]*"$';
@@ -9,22 +9,33 @@ const etag = {
   description: 'The version of the value, as `"epoch-seq"`. It is unique among the values of a key.',
   schema: { type: 'string', pattern: etagPattern },
 };
-export const requiredEtagHeader = { ...etag, required: true };
-export const idempotentReplayHeader = {
+const requiredEtagHeader = { ...etag, required: true };
+const idempotentReplayHeader = {
   description: 'Present if this is the stored response to an earlier request with the same Idempotency-Key.',
   schema: { type: 'string', enum: ['true'] },
 };
-export const staleHeader = {
+const staleHeader = {
   description: 'For reads that any replica may serve: the maximum age of the result, in milliseconds.',
   schema: { type: 'string', pattern: '^[0-9]+$' },
 };
-export const waitedSecondsHeader = {
+const waitedSecondsHeader = {
   description: 'With `wait`: the seconds between the arrival of the request and its last attempt.',
   schema: { type: 'string', pattern: '^[0-9]+[.][0-9]+$' },
 };
-export const expiresInHeader = {
+const expiresInHeader = {
   description: 'With `includeTtl=true`: the remaining TTL in seconds, if the key has one.',
   schema: { type: 'string', pattern: '^[0-9]+([.][0-9]+)?$' },
+};
+export const replayHeaders = { 'Idempotency-Replayed': idempotentReplayHeader };
+export const waitHeaders = { 'Kvorum-Waited-Seconds': waitedSecondsHeader };
+/** The headers of the response to a successful write of one key. */
+export const writeHeaders = { ETag: requiredEtagHeader, ...replayHeaders };
+/** The headers of the response to a successful read of one key. */
+export const readHeaders = {
+  ETag: requiredEtagHeader,
+  'Kvorum-Stale-Ms': staleHeader,
+  ...waitHeaders,
+  'Kvorum-Expires-In': expiresInHeader,
 };
 const requestIdSent = {
   description: 'Identifies the request in the worker log. Also returned for any request that sent one.',
@@ -57,8 +68,8 @@ function problemHeaders(status: number): Record<string, object> {
 
 function ownHeaders(status: number): Record<string, object> {
   if (status === 429 || status === 503 || status === 507) return { 'Retry-After': retryAfter };
-  if (status === 412) return { ETag: etag, 'Kvorum-Waited-Seconds': waitedSecondsHeader };
-  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, 'Kvorum-Waited-Seconds': waitedSecondsHeader };
+  if (status === 412) return { ETag: etag, ...waitHeaders };
+  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, ...waitHeaders };
   if (status === 401) return { 'WWW-Authenticate': { required: true, schema: { type: 'string' } } };
   if (status === 405) return { Allow: { required: true, schema: { type: 'string' } } };
   return {};
@@ -94,6 +105,15 @@ export function headerParameter(name: string, description: string, schema: objec
 }
 export function queryParameter(name: string, description: string, schema: object) {
   return { name, in: 'query', required: false, description, schema };
+}
+
+/** Returns a boolean query parameter that defaults to false. */
+export function flagParameter(name: string, description: string) {
+  return queryParameter(name, description, { type: 'boolean', default: false });
+}
+/** Returns the `wait` query parameter of a blocking request. */
+export function waitParameter(description: string) {
+  return queryParameter('wait', description, { type: 'integer', minimum: 0, maximum: 60 });
 }
 
 const key = { name: 'key', required: true, schema: keySchema };
@@ -133,11 +153,12 @@ export const requestId = headerParameter(
   'X-Request-Id',
   'A request ID of 1 to 128 visible ASCII characters, for correlation with logs.',
 );
+export const consistencySchema = { ...oneOf('linearizable', 'eventual'), default: 'linearizable' };
 export const readParameters = [
   queryParameter(
     'consistency',
     'With `eventual`, any replica may respond with committed, possibly stale data.',
-    { type: 'string', enum: ['linearizable', 'eventual'], default: 'linearizable' },
+    consistencySchema,
   ),
   queryParameter(
     'minVersion',

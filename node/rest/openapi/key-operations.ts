@@ -3,7 +3,6 @@ import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
 import { maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
 import { hashTagKeyPattern } from '../../service/write-fields.js';
 import {
-  expiresInHeader,
   idempotencyKey,
   ifMatch,
   ifNoneMatch,
@@ -11,33 +10,22 @@ import {
   queryParameter,
   readParameters,
   readErrorCodes,
-  idempotentReplayHeader,
   requestId,
-  requiredEtagHeader,
-  staleHeader,
   versionParameter,
-  waitedSecondsHeader,
   writeErrorCodes,
+  flagParameter,
+  waitParameter,
+  writeHeaders,
+  waitHeaders,
+  replayHeaders,
+  readHeaders,
 } from './components.js';
-import {
-  booleanFlagSchema,
-  json,
-  keySchema,
-  safeInteger,
-  ttlSeconds,
-  waitSecondsSchema,
-} from './schema-builders.js';
+import { json, keySchema, safeInteger, ttlSeconds, version } from './schema-builders.js';
 
 function valueResponses(content: object | null): Record<string, object> {
-  const times = {
-    'Kvorum-Stale-Ms': staleHeader,
-    'Kvorum-Waited-Seconds': waitedSecondsHeader,
-    'Kvorum-Expires-In': expiresInHeader,
-  };
-  const headers = { ETag: requiredEtagHeader, ...times };
   return {
-    '200': { description: 'The value.', headers, ...(content === null ? {} : { content }) },
-    '304': { description: 'The version of the key matches `If-None-Match`.', headers },
+    '200': { description: 'The value.', headers: readHeaders, ...(content === null ? {} : { content }) },
+    '304': { description: 'The version of the key matches `If-None-Match`.', headers: readHeaders },
     ...readErrorCodes,
     ...errorResponses('history-compacted'),
   };
@@ -57,32 +45,26 @@ const owner = queryParameter('owner', 'Another key with the same {tag}. This key
   pattern: hashTagKeyPattern,
 });
 const pastVersion = queryParameter('version', 'Reads this earlier version of the key.', versionParameter);
-const includeTtl = queryParameter(
-  'includeTtl',
-  'Returns the remaining TTL in `Kvorum-Expires-In`.',
-  booleanFlagSchema,
-);
-const waitForLock = queryParameter(
-  'wait',
+const includeTtl = flagParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.');
+const waitForLock = waitParameter(
   'With `ttl` and `If-None-Match: *`: seconds to wait for the key to be absent.',
-  waitSecondsSchema,
 );
-const waitForChange = queryParameter(
-  'wait',
+const waitForChange = waitParameter(
   'Seconds to wait for a version that is not in `If-None-Match`, or without that header, for the key to exist.',
-  waitSecondsSchema,
 );
 const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const writeResponse = (description: string) => ({
   description,
-  headers: {
-    ETag: requiredEtagHeader,
-    'Idempotency-Replayed': idempotentReplayHeader,
-    'Kvorum-Waited-Seconds': waitedSecondsHeader,
-  },
+  headers: { ...writeHeaders, ...waitHeaders },
   content: json('WriteResult'),
 });
+
+const deletionVersion = {
+  required: true,
+  description: 'The version of the deletion, for `minVersion`.',
+  schema: version,
+};
 
 const postOperation = (idSuffix: string) => ({
   operationId: `incrementValue${idSuffix}`,
@@ -101,10 +83,9 @@ const postOperation = (idSuffix: string) => ({
       'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
       ttlSeconds,
     ),
-    queryParameter(
+    flagParameter(
       'enqueue',
       'Instead of `increment`: adds the body as a job to the queue `key`, such as `{jobs}/`.',
-      booleanFlagSchema,
     ),
     queryParameter('delay', 'With `enqueue`: seconds before the job can be claimed.', {
       type: 'number',
@@ -136,7 +117,7 @@ const postOperation = (idSuffix: string) => ({
     '201': writeResponse('The job was enqueued under the returned key.'),
     '200': {
       description: 'The result of the increment, renewal or release.',
-      headers: { ETag: requiredEtagHeader, 'Idempotency-Replayed': idempotentReplayHeader },
+      headers: writeHeaders,
       content: json('IncrementResult'),
     },
     ...writeErrorCodes,
@@ -184,14 +165,7 @@ export const keyOperations = (parameter: object, idSuffix: string) => ({
     responses: {
       '204': {
         description: 'The key was deleted.',
-        headers: {
-          'Kvorum-Version': {
-            required: true,
-            description: 'The version of the deletion, for `minVersion`.',
-            schema: { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' },
-          },
-          'Idempotency-Replayed': idempotentReplayHeader,
-        },
+        headers: { 'Kvorum-Version': deletionVersion, ...replayHeaders },
       },
       ...writeErrorCodes,
       ...errorResponses('key-not-found'),

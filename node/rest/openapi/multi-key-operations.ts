@@ -8,18 +8,14 @@ import {
   queryParameter,
   keyQueryParameter,
   readErrorCodes,
-  idempotentReplayHeader,
   requestId,
   writeErrorCodes,
+  flagParameter,
+  waitParameter,
+  replayHeaders,
+  consistencySchema,
 } from './components.js';
-import {
-  booleanFlagSchema,
-  json,
-  keySchema,
-  prefixSchema,
-  text,
-  waitSecondsSchema,
-} from './schema-builders.js';
+import { json, keySchema, prefixSchema, text, array, oneOf } from './schema-builders.js';
 
 const pageLimit = { type: 'integer', minimum: 1, maximum: 1_000 };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
@@ -73,20 +69,16 @@ export const listOperations = {
       ...range,
       queryParameter('after', 'The `nextAfter` of the previous page.', keySchema),
       queryParameter('limit', 'The maximum number of keys per page.', { ...pageLimit, default: 1_000 }),
-      queryParameter('reverse', 'Lists in descending order.', booleanFlagSchema),
+      flagParameter('reverse', 'Lists in descending order.'),
       queryParameter(
         'delimiter',
         'Groups keys that contain the delimiter after the prefix into one `prefix` row.',
         { ...keySchema, maxLength: delimiterBytesMax },
       ),
-      queryParameter('values', 'Includes the values, up to 8 MiB per page.', booleanFlagSchema),
-      queryParameter('includeTtl', 'Includes the remaining TTL of each key that has one.', booleanFlagSchema),
-      queryParameter('count', 'Returns only the number of keys.', booleanFlagSchema),
-      queryParameter('consistency', 'With `eventual`, any replica may respond.', {
-        ...text,
-        enum: ['linearizable', 'eventual'],
-        default: 'linearizable',
-      }),
+      flagParameter('values', 'Includes the values, up to 8 MiB per page.'),
+      flagParameter('includeTtl', 'Includes the remaining TTL of each key that has one.'),
+      flagParameter('count', 'Returns only the number of keys.'),
+      queryParameter('consistency', 'With `eventual`, any replica may respond.', consistencySchema),
       requestId,
     ],
     responses: { '200': { description: 'The page.', content: json('KeyList') }, ...readErrorCodes },
@@ -96,12 +88,8 @@ export const listOperations = {
     summary: 'Deletes the keys in a range, for up to about five seconds per request',
     parameters: [
       ...range,
-      queryParameter('all', 'Required to delete all keys.', booleanFlagSchema),
-      queryParameter(
-        'dryRun',
-        'Returns the number of keys as `count`, without deleting them.',
-        booleanFlagSchema,
-      ),
+      flagParameter('all', 'Required to delete all keys.'),
+      flagParameter('dryRun', 'Returns the number of keys as `count`, without deleting them.'),
       requestId,
     ],
     responses: {
@@ -126,12 +114,8 @@ export const historyOperations = {
         ...text,
         pattern: '^[1-9][0-9]{0,14}$',
       }),
-      queryParameter('values', 'Includes the values.', booleanFlagSchema),
-      queryParameter(
-        'includeTtl',
-        'Marks the versions that had a TTL or an owner as `expiring`.',
-        booleanFlagSchema,
-      ),
+      flagParameter('values', 'Includes the values.'),
+      flagParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.'),
       requestId,
     ],
     responses: { '200': { description: 'The versions.', content: json('History') }, ...readErrorCodes },
@@ -144,7 +128,7 @@ export const exportOperations = {
     summary: 'Exports the keys of a range with their values and expiry times',
     parameters: [
       ...range,
-      queryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.', booleanFlagSchema),
+      flagParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.'),
       queryParameter(
         'limit',
         'Returns one page of at most this many keys as JSON, instead of a stream.',
@@ -173,7 +157,7 @@ export const transactionOperations = {
     responses: {
       '200': {
         description: 'The transaction was committed.',
-        headers: { 'Idempotency-Replayed': idempotentReplayHeader },
+        headers: replayHeaders,
         content: json('TransactionResult'),
       },
       ...writeErrorCodes,
@@ -189,36 +173,26 @@ export const transactionOperations = {
   },
 };
 
+const watchedPrefixes = { ...array(prefixSchema), maxItems: 64 };
+const cursor = { ...text, pattern: '^[0-9]+[.][A-Za-z0-9_-]+$' };
+
 export const watchOperations = {
   get: {
     operationId: 'watch',
     summary: 'Watches keys for committed changes',
     parameters: [
       queryParameter('key', 'A key to watch; up to 64 keys and prefixes.', {
-        type: 'array',
+        ...array(keySchema),
         maxItems: 64,
-        items: keySchema,
       }),
-      queryParameter('prefix', 'A prefix to watch. An empty prefix selects all keys.', {
-        type: 'array',
-        maxItems: 64,
-        items: prefixSchema,
-      }),
-      queryParameter('values', 'Includes the values.', booleanFlagSchema),
-      queryParameter(
+      queryParameter('prefix', 'A prefix to watch. An empty prefix selects all keys.', watchedPrefixes),
+      flagParameter('values', 'Includes the values.'),
+      flagParameter(
         'initial',
         'Sends the existing keys first, followed by `synced`. Cannot be combined with `wait`.',
-        booleanFlagSchema,
       ),
-      queryParameter('since', 'The cursor from which to resume.', {
-        ...text,
-        pattern: '^[0-9]+[.][A-Za-z0-9_-]+$',
-      }),
-      queryParameter(
-        'wait',
-        'Long-polls instead of streaming: the maximum seconds to wait for a change.',
-        waitSecondsSchema,
-      ),
+      queryParameter('since', 'The cursor from which to resume.', cursor),
+      waitParameter('Long-polls instead of streaming: the maximum seconds to wait for a change.'),
       headerParameter(
         'Last-Event-ID',
         'The last `id` of an interrupted stream. Takes precedence over `since`.',
@@ -241,17 +215,17 @@ const importOperation = (operationId: string) => ({
   operationId,
   summary: 'Imports keys from an export file',
   parameters: [
-    queryParameter('partial', 'Accepts a file without a trailer.', booleanFlagSchema),
+    flagParameter('partial', 'Accepts a file without a trailer.'),
     queryParameter(
       'onConflict',
       'Compares each row with the current value. `skip` writes only absent keys; `overwrite` also replaces different values.',
-      { ...text, enum: ['skip', 'overwrite'] },
+      oneOf('skip', 'overwrite'),
     ),
-    queryParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.', booleanFlagSchema),
+    flagParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.'),
     queryParameter(
       'missingOwner',
       'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
-      { ...text, enum: ['report'] },
+      oneOf('report'),
     ),
     idempotencyKey,
   ],

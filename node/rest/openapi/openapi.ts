@@ -7,12 +7,11 @@ import { dataRoutes } from '../data-routes.js';
 import { importOperations } from './multi-key-operations.js';
 import { keyPathParameter, errorResponses, keyQueryParameter } from './components.js';
 import { schemas } from './schemas.js';
-import { json } from './schema-builders.js';
+import { json, count, text } from './schema-builders.js';
 
 function statusOperation(operationId: string, summary: string, schema: string, ...codes: ErrorCode[]) {
-  const content = json(schema);
   const responses = {
-    '200': { description: summary, content },
+    '200': { description: summary, content: json(schema) },
     ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal', ...codes),
   };
   return { get: { operationId, summary, responses } };
@@ -41,21 +40,13 @@ const activity = {
       name: 'since',
       in: 'query',
       description: 'The first time slot to return. By default, all retained slots are returned.',
-      schema: { type: 'integer', format: 'int64', minimum: 0 },
+      schema: count,
     },
   ],
 };
 
 /** Paths that require no authentication because they expose no stored data. */
-const publicPaths = new Set([
-  '/livez',
-  '/readyz',
-  '/startupz',
-  '/metrics',
-  '/openapi.json',
-  '/openapi-3.0.json',
-  '/',
-]);
+const publicPaths = ['/livez', '/readyz', '/startupz', '/metrics', '/openapi.json', '/openapi-3.0.json', '/'];
 
 interface Operation {
   responses: Record<string, object>;
@@ -68,7 +59,7 @@ function withAuthentication<Paths extends Record<string, object>>(paths: Paths):
     ...(['rate-limited', 'policy-not-loaded'] as const),
   );
   const all = Object.entries(paths).map(([path, item]): [string, object] => {
-    if (publicPaths.has(path)) return [path, item];
+    if (publicPaths.includes(path)) return [path, item];
     const parts = Object.entries(item).map(([name, part]: [string, unknown]): [string, unknown] => {
       if (name === 'parameters') return [name, part];
       const operation = part as Operation;
@@ -116,10 +107,7 @@ export const openApiDocument = {
         operationId: 'getMetrics',
         summary: 'Returns Prometheus metrics',
         responses: {
-          '200': {
-            description: 'The Prometheus text format.',
-            content: { 'text/plain': { schema: { type: 'string' } } },
-          },
+          '200': { description: 'The Prometheus text format.', content: { 'text/plain': { schema: text } } },
           ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal'),
         },
       },
@@ -156,12 +144,8 @@ function toOpenApi30(value: Json): Json {
   if (value === null || typeof value !== 'object') return value;
   const entries = Object.entries(value).flatMap(([name, part]): [string, Json][] => {
     if (name === 'contentMediaType' && part === 'application/octet-stream') return [['format', 'binary']];
-    if (name === 'exclusiveMinimum')
-      return [
-        ['minimum', part],
-        [name, true],
-      ];
-    // It holds conditional rules, which 3.0 cannot express.
+    if (name === 'exclusiveMinimum') return Object.entries<Json>({ minimum: part, exclusiveMinimum: true });
+    // `allOf` holds conditional rules, which 3.0 cannot express.
     if (name === 'allOf') return [];
     return [[name, toOpenApi30(part)]];
   });

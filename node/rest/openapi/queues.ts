@@ -6,36 +6,31 @@ import {
   idempotencyKey,
   errorResponses,
   queryParameter,
-  idempotentReplayHeader,
   requestId,
-  requiredEtagHeader,
-  waitedSecondsHeader,
   writeErrorCodes,
+  waitParameter,
+  writeHeaders,
+  waitHeaders,
 } from './components.js';
-import { json, keySchema, waitSecondsSchema } from './schema-builders.js';
+import { json, keySchema, version } from './schema-builders.js';
 
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
+
+const queueName = { type: 'string', maxLength: maxQueueNameBytes, pattern: hashTagKeyPattern };
 
 export const claimOperations = {
   post: {
     operationId: 'claimJob',
     summary: 'Claims the first available job of a queue',
     parameters: [
-      {
-        ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', {
-          type: 'string',
-          maxLength: maxQueueNameBytes,
-          pattern: hashTagKeyPattern,
-        }),
-        required: true,
-      },
+      { ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', queueName), required: true },
       queryParameter('ttl', 'Seconds until the claim expires, unless it is renewed.', {
         type: 'number',
         exclusiveMinimum: 0,
         maximum: claimSecondsMax,
         default: 30,
       }),
-      queryParameter('wait', 'Seconds to wait if no job is available.', waitSecondsSchema),
+      waitParameter('Seconds to wait if no job is available.'),
       queryParameter('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
         type: 'integer',
         minimum: 0,
@@ -58,17 +53,10 @@ export const claimOperations = {
     responses: {
       '200': {
         description: 'The job. `DELETE` with its version in `If-Match` completes it.',
-        headers: {
-          ETag: requiredEtagHeader,
-          'Idempotency-Replayed': idempotentReplayHeader,
-          'Kvorum-Waited-Seconds': waitedSecondsHeader,
-        },
+        headers: { ...writeHeaders, ...waitHeaders },
         content: json('ClaimResult'),
       },
-      '204': {
-        description: 'No job is available.',
-        headers: { 'Kvorum-Waited-Seconds': waitedSecondsHeader },
-      },
+      '204': { description: 'No job is available.', headers: waitHeaders },
       ...writeErrorCodes,
       ...errorResponses('upgrade-not-finalized', 'ttl-expired'),
     },
@@ -93,7 +81,7 @@ export const redriveOperations = {
     responses: {
       '200': {
         description: 'The job is in its queue again, under the returned key.',
-        headers: { ETag: requiredEtagHeader, 'Idempotency-Replayed': idempotentReplayHeader },
+        headers: writeHeaders,
         content: json('WriteResult'),
       },
       ...writeErrorCodes,

@@ -1,8 +1,7 @@
 /** `/v1/batch`: up to 1,000 independent operations in one request. */
-import { errorKinds, KvorumError, type ErrorCode } from '../../../core/errors.js';
+import { errorKinds, type KvorumError, type ErrorCode } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
-import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import {
   batchBytesMax,
@@ -12,13 +11,12 @@ import {
   type BatchItemResult,
   type BatchResult,
 } from '../../service/operations/batch.js';
-import { contentTypeField, remainingTtlSeconds } from '../../service/json-fields.js';
-import { valueFields } from '../../../platform/value-fields.js';
+import { remainingTtlSeconds, notAppliedError, storedValueFields } from '../../service/json-fields.js';
 import { formatVersion } from '../../service/versions.js';
-import type { Endpoint, RespondCallback } from '../endpoint.js';
+import type { Endpoint, RespondCallback, DataServices } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
-import { preconditionFailureMessages, toErrorCode, lockLostMessage } from './kv-response.js';
+import { preconditionFailureMessages, lockLostMessage, errorCodes } from './kv-response.js';
 import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
 import { jsonResponse } from './transaction-response.js';
 import * as z from 'zod';
@@ -47,16 +45,10 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
   readonly executesCommands = true;
   readonly bodyBytesMax = batchBytesMax;
 
-  constructor(
-    private readonly service: KvService,
-    private readonly limits: Limits,
-  ) {}
+  constructor(private readonly services: DataServices) {}
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError(
-      'body-too-large',
-      `Nothing was applied: a batch is at most ${batchBytesMax} bytes long.`,
-    );
+    return notAppliedError('body-too-large', `a batch is at most ${batchBytesMax} bytes long`);
   }
 
   /**
@@ -66,43 +58,30 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
   accept(head: RequestHead, { query }: PathAndQuery): BatchRequest {
     parseQuery(query, []);
     rejectConditionalHeaders(head);
-    return {
-      type: 'batch',
-      items: [],
-      idempotencyKey: checkIdempotencyKey(head.idempotencyKey, batchKeyLengthMax),
-    };
+    const idempotencyKey = checkIdempotencyKey(head.idempotencyKey, batchKeyLengthMax);
+    return { type: 'batch', items: [], idempotencyKey };
   }
 
   complete(request: BatchRequest, body: Uint8Array): BatchRequest {
-    return { ...request, items: parseBatch(body, request.idempotencyKey, this.limits) };
+    return { ...request, items: parseBatch(body, request.idempotencyKey, this.services.limits) };
   }
 
   perform(command: BatchRequest, caller: Caller, respond: RespondCallback): void {
-    this.service.execute(caller, command, batchResponse, respond);
+    this.services.service.execute(caller, command, batchResponse, respond);
   }
 }
 
 function batchResponse(_command: BatchCommand, result: BatchResult): HttpResponse {
   const results = result.results.map(itemJson);
   const status = overallStatus(results);
-  return jsonResponse(
-    status,
-    { results },
-    status === 429 || status === 503 || status === 507 ? ['Retry-After', '1'] : [],
-  );
+  const isRetryable = status === 429 || status === 503 || status === 507;
+  return jsonResponse(status, { results }, isRetryable ? ['Retry-After', '1'] : []);
 }
 
 function itemJson(result: BatchItemResult): ItemJson {
   switch (result.type) {
-    case 'found': {
-      const { version, contentType, value } = result.row;
-      return {
-        status: 200,
-        ...valueFields(value),
-        ...contentTypeField(contentType),
-        version: formatVersion(version),
-      };
-    }
+    case 'found':
+      return { status: 200, ...storedValueFields(result.row, result.row.version) };
     case 'applied':
       return {
         status: result.created ? 201 : 200,
@@ -114,10 +93,8 @@ function itemJson(result: BatchItemResult): ItemJson {
     case 'notModified':
     case 'preconditionFailed': {
       const cause = 'cause' in result ? result.cause : undefined;
-      const item =
-        cause === undefined
-          ? { status: 412 }
-          : failed('precondition-failed', preconditionFailureMessages[cause]);
+      const message = cause === undefined ? null : preconditionFailureMessages[cause];
+      const item = message === null ? { status: 412 } : failed('precondition-failed', message);
       return result.current === null ? item : { ...item, version: formatVersion(result.current) };
     }
     case 'missing':
@@ -128,7 +105,7 @@ function itemJson(result: BatchItemResult): ItemJson {
     case 'lockLost':
       return failed('ttl-expired', lockLostMessage);
     case 'notApplied':
-      return failed(toErrorCode(result.reason), result.detail);
+      return failed(errorCodes[result.reason], result.detail);
     case 'unknown':
       return failed('outcome-unknown', result.reason);
   }
@@ -144,12 +121,8 @@ function failed(code: ErrorCode, detail: string): ItemJson {
  * applied.
  */
 function overallStatus(results: readonly ItemJson[]): number {
-  let found = 200;
-  for (const { status } of results) {
-    if (status === 504) return 504;
-    if ((status === 429 || status >= 500) && found === 200) found = status;
-  }
-  return found;
+  if (results.some(({ status }) => status === 504)) return 504;
+  return results.find(({ status }) => status === 429 || status >= 500)?.status ?? 200;
 }
 
 const operation = operationUnion([
@@ -199,13 +172,8 @@ function toItem(
       return Object.assign(toDelete(row, where), { idempotencyKey });
     case 'renew': {
       const version = row.ifMatch?.[0] ?? null;
-      return {
-        type: 'renew',
-        key: toKey(row.key, where),
-        version,
-        ttlMs: secondsToMs(row.ttl),
-        idempotencyKey,
-      };
+      const key = toKey(row.key, where);
+      return { type: 'renew', key, version, ttlMs: secondsToMs(row.ttl), idempotencyKey };
     }
   }
 }

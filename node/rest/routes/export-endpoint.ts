@@ -6,10 +6,8 @@
 import { Buffer } from 'node:buffer';
 import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import type { Clock } from '../../ports.js';
-import type { KvService } from '../../service/kv-service.js';
-import type { Caller } from '../../service/operation.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
-import type { Endpoint, RespondCallback } from '../endpoint.js';
+import { commandEndpoint, type DataServices } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { parseListQuery, rangeParameters } from './range-request.js';
@@ -27,42 +25,30 @@ interface ExportRequest extends ExportCommand {
   isPaged: boolean;
 }
 
-export class ExportEndpoint implements Endpoint<ExportRequest> {
-  readonly executesCommands = true;
-  readonly bodyBytesMax = 0;
+export const exportEndpoint = commandEndpoint(parseExportRequest, exportResponse);
 
-  constructor(
-    private readonly service: KvService,
-    private readonly clock: Clock,
-  ) {}
-
-  accept(_head: RequestHead, target: PathAndQuery): ExportRequest {
-    const parameters = parseQuery(target.query, exportParameters);
-    const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
-    const omitsExpiring = parseBooleanParameter(parameters, 'omitExpiring');
-    return { type: 'export', query, omitsExpiring, isPaged: parameters.has('limit') };
-  }
-
-  /**
-   * Runs the export. The first page of keys is read before responding, so that a failure can still set the
-   * HTTP status.
-   */
-  perform(apiRequest: ExportRequest, caller: Caller, respond: RespondCallback): void {
-    const format = ({ isPaged }: ExportRequest, page: ExportResult) => {
-      if (page.type !== 'found') return formatRangeFailure(page);
-      return isPaged ? pageResponse(page) : streamResponse(new ExportStream(this.clock, page));
-    };
-    this.service.execute(caller, apiRequest, format, respond);
-  }
+function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportRequest {
+  const parameters = parseQuery(target.query, exportParameters);
+  const query = { ...parseListQuery(parameters), wanted: 'values', bytesMax: pageBytesMax } as const;
+  const omitsExpiring = parseBooleanParameter(parameters, 'omitExpiring');
+  return { type: 'export', query, omitsExpiring, isPaged: parameters.has('limit') };
 }
 
-function pageResponse({ rows, omitted, after }: ExportPage): HttpResponse {
-  return rangeJsonResponse({ keys: rows, omitted, nextAfter: after === null ? undefined : decodeKey(after) });
-}
-
-function streamResponse(source: ResponseBodySource): HttpResponse {
+/**
+ * Formats the response from the first page of keys. That page is read before responding, so that a failure
+ * can still set the HTTP status.
+ */
+function exportResponse(
+  { isPaged }: ExportRequest,
+  page: ExportResult,
+  { clock }: DataServices,
+): HttpResponse {
+  if (page.type !== 'found') return formatRangeFailure(page);
+  const { rows, omitted, after } = page;
+  const nextAfter = after === null ? undefined : decodeKey(after);
+  if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter });
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
-  return { status: 200, headers, body: '', source };
+  return { status: 200, headers, body: '', source: new ExportStream(clock, page) };
 }
 
 class ExportStream implements ResponseBodySource {

@@ -2,10 +2,8 @@
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import type { HistoricalVersion } from '../../../core/protocol/messages/history.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
-import type { KvService } from '../../service/kv-service.js';
-import type { Caller } from '../../service/operation.js';
 import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
-import type { Endpoint, RespondCallback } from '../endpoint.js';
+import { commandEndpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseRequestKey, parseQuery, type PathAndQuery } from '../key-path.js';
@@ -18,63 +16,36 @@ import { contentTypeField, decodeKey } from '../../service/json-fields.js';
 const defaultLimit = 100;
 const limitMax = 1_000;
 
-export class HistoryEndpoint implements Endpoint<HistoryCommand> {
-  readonly executesCommands = true;
-  readonly bodyBytesMax = 0;
+export const historyEndpoint = commandEndpoint(parseHistoryRequest, historyResponse);
 
-  constructor(private readonly service: KvService) {}
-
-  accept(_head: RequestHead, { path, query }: PathAndQuery): HistoryCommand {
-    const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
-    const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
-    const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
-    if (limit > limitMax) throw malformedQuery(`limit must be at most ${limitMax}`);
-    const throughSeq = parsePositiveInteger(parameters, 'after') ?? 0;
-    const historyQuery = {
-      key,
-      version: null,
-      throughSeq,
-      limit,
-      hasValues: parseBooleanParameter(parameters, 'values'),
-    };
-    return {
-      type: 'history',
-      query: historyQuery,
-      includeTtl: parseBooleanParameter(parameters, 'includeTtl'),
-    };
-  }
-
-  perform(command: HistoryCommand, caller: Caller, respond: RespondCallback): void {
-    this.service.execute(caller, command, historyResponse, respond);
-  }
+function parseHistoryRequest(_head: RequestHead, { path, query }: PathAndQuery): HistoryCommand {
+  const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
+  const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
+  const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
+  if (limit > limitMax) throw malformedQuery(`limit must be at most ${limitMax}`);
+  const throughSeq = parsePositiveInteger(parameters, 'after') ?? 0;
+  const hasValues = parseBooleanParameter(parameters, 'values');
+  const includeTtl = parseBooleanParameter(parameters, 'includeTtl');
+  return { type: 'history', query: { key, version: null, throughSeq, limit, hasValues }, includeTtl };
 }
 
-function historyResponse(
-  { query: { key, hasValues } }: HistoryCommand,
-  result: VersionsResult,
-): HttpResponse {
+function historyResponse({ query }: HistoryCommand, result: VersionsResult): HttpResponse {
   if (result.type === 'notApplied') return formatRangeFailure(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
-    ...rowOf(change, hasValues),
+    ...rowOf(change, query.hasValues),
     ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
   }));
   const after = nextSeq === 0 ? {} : { nextAfter: String(nextSeq) };
-  return rangeJsonResponse({ key: decodeKey(key), versions, ...after });
+  return rangeJsonResponse({ key: decodeKey(query.key), versions, ...after });
 }
 
 function rowOf(change: HistoricalVersion, hasValue: boolean): object {
   const { isDelete, created, contentType, valueBytes, value } = change;
   const version = formatVersion(change.version);
   if (isDelete) return { version, deleted: true };
-  const first = created ? { created } : {};
-  return {
-    version,
-    ...first,
-    bytes: valueBytes,
-    ...contentTypeField(contentType),
-    ...(hasValue ? valueFields(value) : {}),
-  };
+  const content = { ...contentTypeField(contentType), ...(hasValue ? valueFields(value) : {}) };
+  return { version, ...(created ? { created } : {}), bytes: valueBytes, ...content };
 }
 
 function parsePositiveInteger(parameters: ReadonlyMap<string, string>, name: string): number | null {

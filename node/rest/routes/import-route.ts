@@ -12,7 +12,7 @@ import { authorizeRequest } from '../auth/auth-middleware.js';
 import { parseQuery, splitRequestTarget } from '../key-path.js';
 import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
 import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
-import type { IncomingMessage } from 'node:http';
+import { notAppliedError } from '../../service/json-fields.js';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
@@ -36,17 +36,14 @@ export function addImportRoute(app: Express, { service, authorizer }: ImportServ
       throttle: () => waitForCapacity(request, authorizer, auth),
     });
     const slot = limiter.acquire();
-    if (slot === null)
-      throw new KvorumError('overloaded', 'Nothing was applied: this worker is running too many imports.');
+    if (slot === null) throw notAppliedError('overloaded', 'this worker is running too many imports');
     try {
       const body = slot.chunks(authorizer === null ? request : throttleBody(request, authorizer, auth));
       jsonResponse(response, formatResult(await file.run(body), options));
     } catch (error) {
       if (error instanceof ImportEvictedError) {
-        sendError(
-          response,
-          file.failure('import-interrupted', 'The upload was too slow while other imports were waiting'),
-        );
+        const problem = 'The upload was too slow while other imports were waiting';
+        sendError(response, file.failure('import-interrupted', problem));
         return;
       }
       // Many clients read the response only after they have sent the whole body.
@@ -106,10 +103,8 @@ function formatResult(result: ImportResult, { onConflict, reportsMissingOwners }
 }
 
 function sendError(response: Response, { code, detail, applied }: ImportError): void {
-  sendResponse(response, {
-    ...problemResponse(code, detail),
-    body: `${toAsciiJson({ ...problemDetails(code, detail), applied })}\n`,
-  });
+  const body = `${toAsciiJson({ ...problemDetails(code, detail), applied })}\n`;
+  sendResponse(response, { ...problemResponse(code, detail), body });
 }
 
 /** Reads and discards the rest of a request body, for at most two seconds. */
@@ -135,11 +130,7 @@ const stepMsMax = 250;
  * Yields the chunks of a request body, counting them against the client's rate limit and pausing when it is
  * exceeded.
  */
-async function* throttleBody(
-  request: IncomingMessage,
-  authorizer: RequestAuthorizer,
-  auth: AuthContext,
-): AsyncGenerator<Uint8Array> {
+async function* throttleBody(request: Request, authorizer: RequestAuthorizer, auth: AuthContext) {
   let uncheckedBytes = 0;
   for await (const chunk of request as AsyncIterable<Uint8Array>) {
     uncheckedBytes += chunk.length;
@@ -153,11 +144,7 @@ async function* throttleBody(
 }
 
 /** Resolves when a throttled import may continue. Rejects if the connection closes in the meantime. */
-async function waitForCapacity(
-  { socket }: IncomingMessage,
-  authorizer: RequestAuthorizer | null,
-  auth: AuthContext,
-): Promise<void> {
+async function waitForCapacity({ socket }: Request, authorizer: RequestAuthorizer | null, auth: AuthContext) {
   for (;;) {
     // Time that the worker spends is not the client's inactivity, so it restarts the idle timeout.
     socket.setTimeout(socket.timeout ?? 0);

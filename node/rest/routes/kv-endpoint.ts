@@ -27,10 +27,8 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
   }
 
   bodyTooLarge(): KvorumError {
-    return new KvorumError(
-      'value-too-large',
-      `A value is at most ${this.bodyBytesMax} bytes (--max-value-bytes).`,
-    );
+    const detail = `A value is at most ${this.bodyBytesMax} bytes (--max-value-bytes).`;
+    return new KvorumError('value-too-large', detail);
   }
 
   accept(head: RequestHead, target: PathAndQuery): KeyCommand {

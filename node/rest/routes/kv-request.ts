@@ -32,13 +32,14 @@ import {
   rejectConditionalHeaders,
 } from '../request-fields.js';
 
+type ReadCommand = GetCommand | GetVersionCommand;
 type PostCommand = IncrementCommand | RenewCommand | EnqueueCommand | ReleaseCommand;
 /**
  * A parsed PUT request. `encodedKey` is the key as it appears in the URL path, which the response reuses, or
  * '' if the key is in the query.
  */
 export type PutRequest = PutCommand & { encodedKey: string };
-export type KeyCommand = GetCommand | GetVersionCommand | PutRequest | DeleteCommand | PostCommand;
+export type KeyCommand = ReadCommand | PutRequest | DeleteCommand | PostCommand;
 
 type Parameters = ReadonlyMap<string, string>;
 
@@ -61,15 +62,15 @@ const contentTypeLengthMax = 255;
 const noValue = new Uint8Array(0);
 const mediaType = /^[!#$%&'*+.^_`|~\w-]+\/[!#$%&'*+.^_`|~\w-]+[ \t]*(?:;[\x20-\x7e\t]*)?$/;
 
+const unsupportedMedia = (detail: string) => new KvorumError('unsupported-media-type', detail);
+const preconditionRequired = (detail: string) => new KvorumError('precondition-required', detail);
+
 /**
  * Parses the head of a single-key request into a command. The value of a put or enqueue is left empty,
  * because the body has not been read yet. Throws {@link KvorumError} if the request is invalid.
  */
-export function parseKeyCommand(
-  head: RequestHead,
-  { path, query }: PathAndQuery,
-  limits: Limits,
-): KeyCommand {
+export function parseKeyCommand(head: RequestHead, target: PathAndQuery, limits: Limits): KeyCommand {
+  const { path, query } = target;
   const { method } = head;
   if (method === 'POST') return parsePost(head, path, parseQuery(query, postParameters), limits);
   if (method === 'PUT') {
@@ -85,24 +86,15 @@ export function parseKeyCommand(
   return { type: 'delete', key, condition, idempotencyKey: checkIdempotencyKey(head.idempotencyKey) };
 }
 
-function parseGet(
-  head: RequestHead,
-  key: Uint8Array,
-  parameters: Parameters,
-): GetCommand | GetVersionCommand {
+function parseGet(head: RequestHead, key: Uint8Array, parameters: Parameters): ReadCommand {
   const ifMatch = head.ifMatch === null ? null : parseEntityTagCondition('If-Match', head.ifMatch);
   const ifNoneMatch =
     head.ifNoneMatch === null ? null : parseEntityTagCondition('If-None-Match', head.ifNoneMatch);
-  const version = parameters.get('version');
-  if (version !== undefined) {
+  const pastVersion = parameters.get('version');
+  if (pastVersion !== undefined) {
     rejectOthers(parameters, 'version', []);
-    return {
-      type: 'getVersion',
-      key,
-      version: parseVersionParameter('version', version),
-      ifMatch,
-      ifNoneMatch,
-    };
+    const version = parseVersionParameter('version', pastVersion);
+    return { type: 'getVersion', key, version, ifMatch, ifNoneMatch };
   }
   const consistency = parseConsistency(parameters);
   const includeTtl = parseBooleanParameter(parameters, 'includeTtl');
@@ -149,17 +141,13 @@ function parseContentType(head: RequestHead): string {
   if (head.contentRange !== null)
     throw new KvorumError('malformed-header', 'Content-Range is not supported: send the entire value');
   if (head.contentEncoding !== null && head.contentEncoding.toLowerCase() !== 'identity')
-    throw new KvorumError(
-      'unsupported-media-type',
-      'Content-Encoding is not supported: send the value unencoded.',
-    );
+    throw unsupportedMedia('Content-Encoding is not supported: send the value unencoded.');
   if (head.contentLength === null && !head.isChunked)
     throw new KvorumError('length-required', 'A value requires Content-Length or chunked encoding.');
   const type = head.contentType ?? '';
   if (type === '' || (type.length <= contentTypeLengthMax && mediaType.test(type) && !type.includes('\t')))
     return type;
-  throw new KvorumError(
-    'unsupported-media-type',
+  throw unsupportedMedia(
     `Content-Type must be a media type of at most ${contentTypeLengthMax} ASCII characters`,
   );
 }
@@ -194,10 +182,7 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
 
 function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewCommand {
   if (head.ifMatch === null)
-    throw new KvorumError(
-      'precondition-required',
-      'A renewal requires If-Match with the version, or * for any.',
-    );
+    throw preconditionRequired('A renewal requires If-Match with the version, or * for any.');
   const condition = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   const ttlMs = toTtlMs(parseDecimal(seconds), 'renew');
   checkTransactionalCondition(condition, null);
@@ -228,18 +213,9 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   const { type, versions } = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
-    throw new KvorumError(
-      'precondition-required',
-      'A release requires If-Match with the version of the claim.',
-    );
-  return {
-    type: 'release',
-    key,
-    version,
-    retry,
-    minAttempt,
-    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
-  };
+    throw preconditionRequired('A release requires If-Match with the version of the claim.');
+  const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
+  return { type: 'release', key, version, retry, minAttempt, idempotencyKey };
 }
 
 /**

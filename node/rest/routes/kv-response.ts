@@ -16,7 +16,8 @@ type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?:
 /** Matches a path segment that has no percent-encoding and needs no escaping in JSON. */
 const plainKey = /^[!$&-[\]-~]+$/;
 
-const errorCodes: Record<NotAppliedReason, ErrorCode> = {
+/** The error code for each reason for which the store does not apply a request. */
+export const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   moved: 'unavailable',
   unavailable: 'unavailable',
   moving: 'partition-moving',
@@ -40,20 +41,16 @@ export const lockLostMessage =
  * Response headers sent with every stored value. Values are untrusted, so browsers must not sniff their type,
  * execute them in this origin or expose them to other origins.
  */
-const valueFields =
+const valueHeaders =
   'X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n' +
   'Cross-Origin-Resource-Policy: same-origin\r\nCache-Control: no-cache\r\n';
 
-/** Returns the error code for a request that the store did not apply. */
-export function toErrorCode(reason: NotAppliedReason): ErrorCode {
-  return errorCodes[reason];
-}
-
 function notAppliedResponse(outcome: NotApplied, what: string): HttpResponse {
-  return problemResponse(toErrorCode(outcome.reason), `${what}: ${outcome.detail}`);
+  return problemResponse(errorCodes[outcome.reason], `${what}: ${outcome.detail}`);
 }
 
-function tagHeaders(version: Version | null): string[] {
+/** Returns the `ETag` header for a version; no header if `version` is null. */
+export function tagHeaders(version: Version | null): string[] {
   return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
 }
 
@@ -68,7 +65,7 @@ export function withWaitedHeader(response: HttpResponse, waitedMs: number | unde
 export function formatWriteResponse(command: WriteCommand, result: PutResult): HttpResponse {
   if (result.type !== 'applied') return withWaitedHeader(writeFailure(result), result.waitedMs);
   return command.type === 'delete'
-    ? deleted(result)
+    ? deleteResponse(result)
     : withWaitedHeader(appliedWriteResponse(command.key, result, command.encodedKey), result.waitedMs);
 }
 
@@ -77,10 +74,8 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
     case 'preconditionFailed': {
       const { current, cause } = result;
       const state = current === null ? 'it does not exist' : `its version is "${formatVersion(current)}"`;
-      const reason =
-        cause === undefined
-          ? `the key does not meet the condition; ${state}`
-          : preconditionFailureMessages[cause];
+      const unmet = `the key does not meet the condition; ${state}`;
+      const reason = cause === undefined ? unmet : preconditionFailureMessages[cause];
       return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
     }
     case 'absent':
@@ -122,7 +117,7 @@ export function appliedWriteResponse(key: Uint8Array, result: AppliedWrite, enco
  * Formats the response to an applied delete. It contains the version of the deletion, which a later read can
  * pass as `minVersion`.
  */
-function deleted(result: AppliedWrite): HttpResponse {
+function deleteResponse(result: AppliedWrite): HttpResponse {
   const headers = ['Kvorum-Version', formatVersion(result.version)];
   if (result.replayed) headers.push('Idempotency-Replayed', 'true');
   return { status: 204, headers, body: '' };
@@ -134,12 +129,9 @@ export function formatGetResponse(_command: unknown, result: GetResult): HttpRes
 }
 
 /** Formats the result of a read of an earlier version. */
-export function formatGetVersionResponse(
-  { version }: GetVersionCommand,
-  result: GetVersionResult,
-): HttpResponse {
+export function formatGetVersionResponse(command: GetVersionCommand, result: GetVersionResult): HttpResponse {
   if (result.type !== 'noValue') return readResponse(result);
-  const text = formatVersion(version);
+  const text = formatVersion(command.version);
   if (result.cause === 'compacted')
     return problemResponse('history-compacted', `Version ${text} has been compacted.`);
   const reason = result.cause === 'deleted' ? 'is a deletion' : 'was never a version of this key';
@@ -153,7 +145,7 @@ function readResponse(result: ReadResult): HttpResponse {
   if (result.type === 'found') {
     const { version, contentType, value } = result.row;
     const type = contentType === '' ? 'application/octet-stream' : contentType;
-    const fields = `Content-Type: ${type}\r\nETag: "${formatVersion(version)}"\r\n${valueFields}`;
+    const fields = `Content-Type: ${type}\r\nETag: "${formatVersion(version)}"\r\n${valueHeaders}`;
     return { status: 200, headers, fields, body: value, bodyBytes: result.valueBytes };
   }
   if (result.type === 'missing') return problemResponse('key-not-found', 'The key does not exist.', headers);

@@ -6,7 +6,7 @@ import type { DeleteRangeResult } from '../../service/operations/delete-range.js
 import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
-import { toErrorCode } from './kv-response.js';
+import { errorCodes } from './kv-response.js';
 import { rejectConditionalHeaders } from '../request-fields.js';
 import {
   parseRangeDelete,
@@ -40,7 +40,7 @@ function deleteRangeResponse(_command: unknown, result: DeleteRangeResult): Http
     return rangeJsonResponse({ deleted: result.deleted, complete: result.complete });
   const { failure } = result;
   if (failure.type === 'notApplied')
-    return problemResponse(toErrorCode(failure.reason), `Nothing was deleted: ${failure.detail}.`);
+    return problemResponse(errorCodes[failure.reason], `Nothing was deleted: ${failure.detail}.`);
   const detail = `Some keys may have been deleted: ${failure.reason}. Retry the request.`;
   return problemResponse('outcome-unknown', detail);
 }

@@ -7,15 +7,12 @@ import {
   type RetryPolicy,
 } from '../../../core/protocol/model/retry-policy.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
-import type { KvService } from '../../service/kv-service.js';
-import type { Caller } from '../../service/operation.js';
 import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
 import { checkQueueName, malformedQuery, toDelayMs, toTtlMs } from '../../service/write.js';
-import { formatVersion } from '../../service/versions.js';
-import { bodyTooLargeError, type Endpoint, type RespondCallback } from '../endpoint.js';
+import { bodyTooLargeError, commandEndpoint } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, validateKey, type PathAndQuery } from '../key-path.js';
-import { appliedWriteResponse, withWaitedHeader } from './kv-response.js';
+import { appliedWriteResponse, withWaitedHeader, tagHeaders } from './kv-response.js';
 import {
   checkIdempotencyKey,
   parseDecimal,
@@ -32,39 +29,31 @@ import { keyBytesUpperBound } from '../../../core/limits.js';
 import { redrive, type RedriveCommand, type RedriveResult } from '../../service/operations/redrive.js';
 
 const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'maxRetryAfter'];
+const claimLostMessage =
+  'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.';
 
 /** `/v1/claim`: delivers the first available job of a queue. */
-export class ClaimEndpoint implements Endpoint<ClaimCommand> {
-  readonly executesCommands = true;
-  readonly bodyBytesMax = 0;
+export const claimEndpoint = commandEndpoint(parseClaimRequest, (command, result) =>
+  withWaitedHeader(claimResponse(command, result), result.waitedMs),
+);
 
-  constructor(private readonly service: KvService) {}
-
-  accept(head: RequestHead, { query }: PathAndQuery): ClaimCommand {
-    const parameters = parseQuery(query, parameterNames);
-    if (head.isChunked) throw bodyTooLargeError(this);
-    rejectConditionalHeaders(head);
-    const queue = Buffer.from(parameters.get('prefix') ?? '');
-    checkQueueName(queue, 'prefix', null);
-    const ttl = parseDecimal(parameters.get('ttl') ?? '30');
-    if (!(ttl > 0 && ttl <= claimSecondsMax))
-      throw malformedQuery(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);
-    const wait = parameters.get('wait');
-    return {
-      type: 'claim',
-      queue,
-      ttlMs: toTtlMs(ttl, 'ttl'),
-      waitMs: wait === undefined ? 0 : parseWaitMs(wait),
-      policy: parsePolicy(parameters),
-      idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
-    };
-  }
-
-  perform(command: ClaimCommand, caller: Caller, respond: RespondCallback): void {
-    const format = (_command: ClaimCommand, result: ClaimResult) =>
-      withWaitedHeader(claimResponse(command, result), result.waitedMs);
-    this.service.execute(caller, command, format, respond);
-  }
+function parseClaimRequest(head: RequestHead, { query }: PathAndQuery): ClaimCommand {
+  const parameters = parseQuery(query, parameterNames);
+  if (head.isChunked) throw bodyTooLargeError();
+  rejectConditionalHeaders(head);
+  const queue = Buffer.from(parameters.get('prefix') ?? '');
+  checkQueueName(queue, 'prefix', null);
+  const ttl = parseDecimal(parameters.get('ttl') ?? '30');
+  if (!(ttl > 0 && ttl <= claimSecondsMax))
+    throw malformedQuery(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);
+  return {
+    type: 'claim',
+    queue,
+    ttlMs: toTtlMs(ttl, 'ttl'),
+    waitMs: parseWaitMs(parameters.get('wait') ?? '0'),
+    policy: parsePolicy(parameters),
+    idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
+  };
 }
 
 function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
@@ -83,41 +72,25 @@ function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
 
 function claimResponse({ ttlMs }: ClaimCommand, result: ClaimResult): HttpResponse {
   if (result.type === 'empty') return { status: 204, headers: [], body: '' };
-  if (result.type === 'claimLost')
-    return problemResponse(
-      'ttl-expired',
-      'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.',
-    );
+  if (result.type === 'claimLost') return problemResponse('ttl-expired', claimLostMessage);
   if (result.type !== 'applied') return rejectionResponse(result);
   const { job, attempt, version } = result;
-  const headers = ['ETag', `"${formatVersion(version)}"`, ...replayedHeaders(result)];
+  const headers = [...tagHeaders(version), ...replayedHeaders(result)];
   return jsonResponse(200, { ...transactionRowToJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
 }
 
 /** `/v1/redrive`: moves a dead-lettered job back to its queue. */
-export class RedriveEndpoint implements Endpoint<RedriveCommand> {
-  readonly executesCommands = true;
-  readonly bodyBytesMax = 0;
+export const redriveEndpoint = commandEndpoint(parseRedriveRequest, redriveResponse);
 
-  constructor(private readonly service: KvService) {}
-
-  accept(head: RequestHead, { query }: PathAndQuery): RedriveCommand {
-    const key = validateKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesUpperBound);
-    if (head.isChunked) throw bodyTooLargeError(this);
-    rejectConditionalHeaders(head);
-    const command = {
-      type: 'redrive',
-      key,
-      idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
-    } as const;
-    // The permissions are checked next, and are defined only for a valid key.
-    redrive.validate?.(command, null);
-    return command;
-  }
-
-  perform(command: RedriveCommand, caller: Caller, respond: RespondCallback): void {
-    this.service.execute(caller, command, redriveResponse, respond);
-  }
+function parseRedriveRequest(head: RequestHead, { query }: PathAndQuery): RedriveCommand {
+  const key = validateKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesUpperBound);
+  if (head.isChunked) throw bodyTooLargeError();
+  rejectConditionalHeaders(head);
+  const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
+  const command = { type: 'redrive', key, idempotencyKey } as const;
+  // The permissions are checked next, and are defined only for a valid key.
+  redrive.validate?.(command, null);
+  return command;
 }
 
 function redriveResponse(_command: unknown, result: RedriveResult): HttpResponse {

@@ -49,11 +49,8 @@ function parseRange(parameters: Parameters): { range: KeyRange; prefix: Uint8Arr
 }
 
 export function parseListCommand(parameters: Parameters): ListCommand {
-  return {
-    type: 'list',
-    query: parseListQuery(parameters),
-    includeTtl: parseBooleanParameter(parameters, 'includeTtl'),
-  };
+  const query = parseListQuery(parameters);
+  return { type: 'list', query, includeTtl: parseBooleanParameter(parameters, 'includeTtl') };
 }
 
 export function parseListQuery(parameters: Parameters): RangeQuery {
@@ -81,12 +78,9 @@ export function parseListQuery(parameters: Parameters): RangeQuery {
 export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = parseRange(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
-  if (isAll !== parseBooleanParameter(parameters, 'all'))
-    throw malformedQuery(
-      isAll
-        ? 'this would delete every key; specify all=true to confirm'
-        : 'all cannot be combined with a range',
-    );
+  const isConfirmed = parseBooleanParameter(parameters, 'all');
+  if (isAll && !isConfirmed) throw malformedQuery('this would delete every key; specify all=true to confirm');
+  if (!isAll && isConfirmed) throw malformedQuery('all cannot be combined with a range');
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
   return { type: 'list', query: rangeQuery(range, maxRowsPerPage, 'count'), includeTtl: false };
 }

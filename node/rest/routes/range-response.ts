@@ -1,24 +1,18 @@
 /** Formats the results and errors of range reads as JSON responses. */
-import type { RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import { formatVersion } from '../../service/versions.js';
-import { toErrorCode } from './kv-response.js';
+import { errorCodes } from './kv-response.js';
 import { contentTypeField, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
 import { valueFields } from '../../../platform/value-fields.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 import { jsonResponse } from './transaction-response.js';
-
-export type RangeFailure = Exclude<RangeResult, { type: 'found' }>;
+import type { NotApplied } from '../../../core/protocol/model/operation.js';
 
 export function rangeRowToJson({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
   if (version === null) return { prefix: decodeKey(key) };
-  return {
-    key: decodeKey(key),
-    ...(hasValue ? valueFields(value) : {}),
-    ...contentTypeField(contentType),
-    version: formatVersion(version),
-  };
+  const content = { ...(hasValue ? valueFields(value) : {}), ...contentTypeField(contentType) };
+  return { key: decodeKey(key), ...content, version: formatVersion(version) };
 }
 
 /** Formats a page of a listing, or a count. */
@@ -33,8 +27,8 @@ export function formatListResponse({ query: { wanted } }: ListCommand, result: L
   return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
 }
 
-export function formatRangeFailure(failure: RangeFailure): HttpResponse {
-  return problemResponse(toErrorCode(failure.reason), `The keys could not be read: ${failure.detail}`);
+export function formatRangeFailure(failure: NotApplied): HttpResponse {
+  return problemResponse(errorCodes[failure.reason], `The keys could not be read: ${failure.detail}`);
 }
 
 export function rangeJsonResponse(body: object): HttpResponse {

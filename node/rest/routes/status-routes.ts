@@ -4,10 +4,6 @@
  */
 import express, { type Express, type Request, type Response } from 'express';
 import { KvorumError } from '../../../core/errors.js';
-import type { OriginGuard } from '../../../platform/http/origin-guard.js';
-import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
-import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
-import type { Metrics } from '../../../platform/metrics/metrics.js';
 import {
   anonymousIdentity,
   loopbackIdentity,
@@ -28,29 +24,22 @@ import {
   installFallbackHandlers,
   addGetRoute,
   jsonResponse,
-  type Probes,
+  type ProbeOptions,
 } from '../../../platform/http/probe-routes.js';
 import { formatReadableJson } from '../../../platform/http/readable-json.js';
 import { requestIdHeader } from '../../../platform/http/response.js';
-import type { KvService } from '../../service/kv-service.js';
 import { addDataBrowser, dataBrowserPath } from './data-browser.js';
 import { addImportRoute, importParameters, importPath } from './import-route.js';
 import { sanitizeRequestId } from '../request-id.js';
 import { localViewHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
+import type { RequestServices } from '../server/connection-context.js';
 
-export interface StatusAppOptions {
+export interface StatusAppOptions extends ProbeOptions, RequestServices {
   workerId: string;
   statusProviders: StatusProviders;
-  probes: Probes;
-  metrics: Metrics;
   maxKeyBytes: number;
-  faults: RequestErrorBoundary;
-  guard: OriginGuard;
-  service: KvService;
-  authorizer: RequestAuthorizer | null;
   /** URL of the controller's status page, or null if it is not configured. */
   statusPageUrl?: string | null;
-  loopbackBypass: LoopbackBypass;
 }
 
 const explainPrefix = '/v1/explain/';
@@ -96,11 +85,8 @@ export function createStatusApp(options: StatusAppOptions): Express {
     else if (!throttle.take(next))
       throw new KvorumError('overloaded', 'This worker has too many status requests in flight.');
   });
-  app.use(async (request, _response, next) => {
-    await options.authorizer?.awaitVerification(
-      request.headers.authorization ?? null,
-      request.socket.remoteAddress ?? '',
-    );
+  app.use(async ({ headers, socket }, _response, next) => {
+    await options.authorizer?.awaitVerification(headers.authorization ?? null, socket.remoteAddress ?? '');
     next();
   });
   addImportRoute(app, options);
@@ -140,14 +126,11 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
   addGetRoute(app, activityPath, async (request, response) => {
     authorizeRequest(authorizer, request, { type: 'view' });
     const { query } = splitRequestTarget(request.originalUrl);
-    sendWithoutNulls(
-      response,
-      await statusProviders.activity(parseSlot(parseQuery(query, ['since']).get('since'))),
-    );
+    const since = parseTimeSlot(parseQuery(query, ['since']).get('since'));
+    sendWithoutNulls(response, await statusProviders.activity(since));
   });
   addGetRoute(app, '/v1/whoami', (request, response) => {
-    const { subject, access, rules } =
-      authorizer === null ? anonymousIdentity : identify(authorizer, request);
+    const { subject, access, rules } = identify(authorizer, request);
     jsonResponse(response, { subject, access, rules });
   });
   addGetRoute(app, '/openapi.json', (_request, response) => jsonResponse(response, openApiDocument));
@@ -155,7 +138,8 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
   addProbeRoutes(app, options);
 }
 
-function identify(authorizer: RequestAuthorizer, request: Request): ClientIdentity {
+function identify(authorizer: RequestAuthorizer | null, request: Request): ClientIdentity {
+  if (authorizer === null) return anonymousIdentity;
   const authorization = getAuthorizationHeader(request);
   if (usesLoopbackBypass(request) && authorization === null) return loopbackIdentity;
   return authorizer.identify(authorization, request.socket.remoteAddress ?? '');
@@ -177,13 +161,9 @@ function index(workerId: string): object {
   };
 }
 
-function parseSlot(text = '0'): number {
-  if (!/^\d{1,15}$/.test(text))
-    throw new KvorumError(
-      'malformed-query',
-      'the since parameter must be the number of a statistics interval',
-    );
-  return Number(text);
+function parseTimeSlot(text = '0'): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new KvorumError('malformed-query', 'the since parameter must be the number of a statistics interval');
 }
 
 function requireRing<T>(value: T | null): T {
@@ -199,7 +179,7 @@ const waitingMax = 256;
  */
 export class StatusThrottle {
   private readonly waiting: (() => void)[] = [];
-  private isTaken = false;
+  private isBusy = false;
 
   constructor(private readonly now: () => number) {}
 
@@ -207,13 +187,13 @@ export class StatusThrottle {
   take(run: () => void): boolean {
     if (this.waiting.length >= waitingMax) return false;
     this.waiting.push(run);
-    if (!this.isTaken) this.next();
+    if (!this.isBusy) this.next();
     return true;
   }
 
   private next(): void {
     const run = this.waiting.shift();
-    this.isTaken = run !== undefined;
+    this.isBusy = run !== undefined;
     if (run === undefined) return;
     const startedAt = this.now();
     run();

@@ -2,12 +2,9 @@
  * `/v1/txn`: transactions, which atomically read and write keys that share a hash tag (the `{tag}` part of a
  * key).
  */
-import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import type { KvService } from '../../service/kv-service.js';
-import type { Caller } from '../../service/operation.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
-import type { Endpoint, RespondCallback } from '../endpoint.js';
+import { commandEndpoint, type Endpoint, type DataServices } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
@@ -20,42 +17,30 @@ import { withCurrentNames } from '../../service/legacy-names.js';
 import * as fields from '../../service/write-fields.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
+import { notAppliedError } from '../../service/json-fields.js';
 
-export class TransactionEndpoint implements Endpoint<TransactionCommand> {
-  readonly executesCommands = true;
-  readonly bodyBytesMax: number;
+export function transactionEndpoint(services: DataServices): Endpoint<TransactionCommand> {
+  const { limits } = services;
+  // A transaction becomes one log entry, like a value.
+  const bodyBytesMax = limits.maxValueBytes;
+  return {
+    ...commandEndpoint(parseTransactionHead, formatTransactionResponse)(services),
+    bodyBytesMax,
+    bodyTooLarge: () =>
+      notAppliedError('body-too-large', `a transaction is at most ${bodyBytesMax} bytes long`),
+    complete: ({ idempotencyKey }, body) => parseTransaction(body, idempotencyKey, limits),
+  };
+}
 
-  constructor(
-    private readonly service: KvService,
-    private readonly limits: Limits,
-  ) {
-    // A transaction becomes one log entry, like a value.
-    this.bodyBytesMax = limits.maxValueBytes;
-  }
-
-  bodyTooLarge(): KvorumError {
-    const text = `Nothing was applied: a transaction is at most ${this.bodyBytesMax} bytes long.`;
-    return new KvorumError('body-too-large', text);
-  }
-
-  /**
-   * Validates the request head and returns an empty transaction as a placeholder, so that the client can be
-   * authenticated before the body is read.
-   */
-  accept(head: RequestHead, { query }: PathAndQuery): TransactionCommand {
-    parseQuery(query, []);
-    rejectConditionalHeaders(head);
-    const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
-    return { type: 'transaction', conditions: [], writes: [], reads: [], idempotencyKey };
-  }
-
-  complete({ idempotencyKey }: TransactionCommand, body: Uint8Array): TransactionCommand {
-    return parseTransaction(body, idempotencyKey, this.limits);
-  }
-
-  perform(command: TransactionCommand, caller: Caller, respond: RespondCallback): void {
-    this.service.execute(caller, command, formatTransactionResponse, respond);
-  }
+/**
+ * Validates the request head and returns an empty transaction as a placeholder, so that the client can be
+ * authenticated before the body is read.
+ */
+function parseTransactionHead(head: RequestHead, { query }: PathAndQuery): TransactionCommand {
+  parseQuery(query, []);
+  rejectConditionalHeaders(head);
+  const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
+  return { type: 'transaction', conditions: [], writes: [], reads: [], idempotencyKey };
 }
 
 const onlyTrue = z.literal(true, 'must be true').optional();
@@ -79,6 +64,7 @@ const increment = strictObjectSchema(
 
 const delayMessage = `must be a number of seconds from 0 to ${delaySecondsMax}`;
 const delay = z.number(delayMessage).min(0, delayMessage).max(delaySecondsMax, delayMessage);
+const queueName = { pattern: fields.hashTagKeyPattern, maxLength: maxQueueNameBytes };
 const enqueue = strictObjectSchema(
   {
     op: z.literal('enqueue'),
@@ -86,12 +72,7 @@ const enqueue = strictObjectSchema(
     ...fields.valueShape,
     delay: delay.describe('Seconds before an enqueued job can be claimed.').optional(),
   },
-  {
-    exactlyOne: fields.valueFieldNames,
-    documented: [
-      { properties: { key: { pattern: fields.hashTagKeyPattern, maxLength: maxQueueNameBytes } } },
-    ],
-  },
+  { exactlyOne: fields.valueFieldNames, documented: [{ properties: { key: queueName } }] },
 );
 
 const write = operationUnion([
@@ -136,13 +117,8 @@ function toWrite(row: z.output<typeof write>, where: string, limits: Limits): Tr
   const key = fields.toKey(row.key, where, limits.maxKeyBytes);
   if (row.op === 'enqueue') {
     const { contentType = '', delay = 0 } = row;
-    return {
-      type: 'enqueue',
-      key,
-      value: fields.toValue(row, where, limits),
-      contentType,
-      delayMs: secondsToMs(delay),
-    };
+    const value = fields.toValue(row, where, limits);
+    return { type: 'enqueue', key, value, contentType, delayMs: secondsToMs(delay) };
   }
   const { by, min = null, max = null, ttl } = row;
   const ttlMs = ttl === undefined ? null : secondsToMs(ttl);

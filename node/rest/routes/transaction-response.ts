@@ -7,11 +7,10 @@ import type { EnqueueResult } from '../../service/operations/enqueue.js';
 import type { IncrementCommand, IncrementResult } from '../../service/operations/increment.js';
 import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
 import type { TransactionResult } from '../../service/operations/transaction.js';
-import { valueFields } from '../../../platform/value-fields.js';
 import type { RejectedTransaction, TransactionFailure } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/versions.js';
-import { preconditionFailureMessages, toErrorCode, appliedWriteResponse } from './kv-response.js';
-import { contentTypeField, decodeKey } from '../../service/json-fields.js';
+import { preconditionFailureMessages, appliedWriteResponse, errorCodes, tagHeaders } from './kv-response.js';
+import { decodeKey, storedValueFields } from '../../service/json-fields.js';
 
 const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
   condition: [
@@ -29,14 +28,9 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
 };
 
 /** Returns the JSON form of a row that a transaction has read. */
-export function transactionRowToJson({ key, version, contentType, value }: TransactionRow): object {
-  if (version === null) return { key: decodeKey(key), absent: true };
-  return {
-    key: decodeKey(key),
-    ...valueFields(value),
-    ...contentTypeField(contentType),
-    version: formatVersion(version),
-  };
+export function transactionRowToJson(row: TransactionRow): object {
+  const key = decodeKey(row.key);
+  return row.version === null ? { key, absent: true } : { key, ...storedValueFields(row, row.version) };
 }
 
 /** Returns a response with a JSON body. */
@@ -48,12 +42,11 @@ export function jsonResponse(status: number, body: object, headers: readonly str
 /** Returns the error response for a failed transaction. */
 export function rejectionResponse(failure: TransactionFailure): HttpResponse {
   if (failure.type === 'notApplied')
-    return problemResponse(toErrorCode(failure.reason), `Nothing was applied: ${failure.detail}.`);
-  if (failure.type === 'unknown')
-    return problemResponse(
-      'outcome-unknown',
-      `It may or may not have been applied: ${failure.reason}. Retry with the same Idempotency-Key.`,
-    );
+    return problemResponse(errorCodes[failure.reason], `Nothing was applied: ${failure.detail}.`);
+  if (failure.type === 'unknown') {
+    const detail = `It may or may not have been applied: ${failure.reason}.`;
+    return problemResponse('outcome-unknown', `${detail} Retry with the same Idempotency-Key.`);
+  }
   const [code, reason] = rejections[failure.cause];
   const detail = `Nothing was applied: ${reason}.`;
   const response = problemResponse(code, detail);
@@ -68,9 +61,7 @@ function keyRejectionResponse(failure: TransactionFailure): HttpResponse {
   // A list of versions yields one row for each.
   const rows = failure.rows?.slice(0, 1) ?? null;
   const response = rejectionResponse({ ...failure, rows });
-  const version = rows?.[0]?.version ?? null;
-  if (version === null) return response;
-  return { ...response, headers: [...response.headers, 'ETag', `"${formatVersion(version)}"`] };
+  return { ...response, headers: [...response.headers, ...tagHeaders(rows?.[0]?.version ?? null)] };
 }
 
 /**
@@ -102,19 +93,15 @@ export function formatIncrementResponse({ key }: IncrementCommand, result: Incre
 }
 
 export function formatEnqueueResponse(_command: unknown, result: EnqueueResult): HttpResponse {
-  return result.type === 'applied'
-    ? appliedWriteResponse(result.job, { ...result, created: true })
-    : rejectionResponse(result);
+  if (result.type !== 'applied') return rejectionResponse(result);
+  return appliedWriteResponse(result.job, { ...result, created: true });
 }
 
 export function formatReleaseResponse({ key, version }: ReleaseCommand, result: ReleaseResult): HttpResponse {
   if (result.type !== 'applied' && result.type !== 'unchanged') return keyRejectionResponse(result);
   const text = formatVersion(result.type === 'applied' ? result.version : version);
   const deadLetter = result.type === 'applied' ? result.deadLetter : null;
-  const body = {
-    key: decodeKey(deadLetter ?? key),
-    version: text,
-    ...(deadLetter === null ? {} : { deadLettered: true }),
-  };
+  const moved = deadLetter === null ? {} : { deadLettered: true };
+  const body = { key: decodeKey(deadLetter ?? key), version: text, ...moved };
   return jsonResponse(200, body, ['ETag', `"${text}"`, ...replayedHeaders(result)]);
 }

@@ -15,10 +15,9 @@ import { continuesTransaction, type Change } from '../../cluster/watch/change.js
 import { rangeRowToJson } from './range-response.js';
 import type { RespondCallback } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
-import { valueFields } from '../../../platform/value-fields.js';
 import type { PollResult } from '../../service/watch/long-poll-watch.js';
 import { jsonResponse } from './transaction-response.js';
-import { contentTypeField, decodeKey } from '../../service/json-fields.js';
+import { decodeKey, storedValueFields } from '../../service/json-fields.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
@@ -40,6 +39,11 @@ const headers = [
   // Disables response buffering in nginx.
   ...['X-Accel-Buffering', 'no'],
 ];
+
+const failureMessages = {
+  unavailable: 'This worker cannot reach a quorum for the watched keys. Try another worker.',
+  historyGone: 'The history since the cursor was compacted. Start a new watch and read the keys again.',
+};
 
 export class WatchStream implements ChangeSink, ResponseBodySource {
   readonly isEndless = true;
@@ -171,12 +175,10 @@ function idLine(cursor: string): Buffer {
 }
 
 function changeRow(change: Change, hasValue: boolean): object {
-  const { key, kind, version, contentType, value } = change;
-  const row = { key: decodeKey(key), version: formatVersion(version) };
-  if (kind === 'delete') return change.isExpired ? { ...row, expired: true } : row;
-  if (!hasValue) return row;
-  const { version: last, ...first } = row;
-  return { ...first, ...valueFields(value), ...contentTypeField(contentType), version: last };
+  const key = decodeKey(change.key);
+  if (change.kind !== 'delete' && hasValue) return { key, ...storedValueFields(change, change.version) };
+  const row = { key, version: formatVersion(change.version) };
+  return change.kind === 'delete' && change.isExpired ? { ...row, expired: true } : row;
 }
 
 /**
@@ -184,15 +186,7 @@ function changeRow(change: Change, hasValue: boolean): object {
  * yet.
  */
 function watchFailureResponse(reason: 'historyGone' | 'unavailable'): HttpResponse {
-  return reason === 'unavailable'
-    ? problemResponse(
-        'unavailable',
-        'This worker cannot reach a quorum for the watched keys. Try another worker.',
-      )
-    : problemResponse(
-        'history-compacted',
-        'The history since the cursor was compacted. Start a new watch and read the keys again.',
-      );
+  return problemResponse(reason === 'unavailable' ? reason : 'history-compacted', failureMessages[reason]);
 }
 
 /** Formats a server-sent event. `id` is the cursor from which the client can resume. */
@@ -201,13 +195,13 @@ function formatServerSentEvent(name: string, data: object, id = ''): string {
 }
 
 /**
- * Returns the serialized event for a change, cached across watchers. `isPart` indicates that more changes of
+ * Returns the serialized event for a change, cached across watchers. `hasMore` indicates that more changes of
  * the same transaction follow.
  */
-function changeEvent(change: Change, hasValue: boolean, isPart: boolean): Buffer {
-  return change.serialize(`${hasValue}${isPart}`, () =>
-    formatServerSentEvent(change.kind, { ...changeRow(change, hasValue), ...(isPart ? { more: true } : {}) }),
-  );
+function changeEvent(change: Change, hasValue: boolean, hasMore: boolean): Buffer {
+  const more = hasMore ? { more: true } : null;
+  const format = () => formatServerSentEvent(change.kind, { ...changeRow(change, hasValue), ...more });
+  return change.serialize(`${hasValue}${hasMore}`, format);
 }
 
 /** Formats the result of a long poll. */

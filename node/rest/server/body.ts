@@ -51,11 +51,6 @@ class GrowableBuffer {
   }
 }
 
-/** Returns a copy of the body if `unread` already contains all of it, and null otherwise. */
-function takeBufferedBody(contentLength: number, unread: Buffer): Uint8Array | null {
-  return unread.length < contentLength ? null : allocateCopy(unread.subarray(0, contentLength));
-}
-
 export class FixedLengthBody implements Body {
   private readonly buffer: GrowableBuffer;
 
@@ -90,11 +85,11 @@ const trailerField = /^[!#$%&'*+.^_`|~\w-]+:[\t\x20-\x7e\x80-\xff]*$/;
 /**
  * Decoder for chunked transfer coding.
  *
- *   size --> data --> endOfData --> size ... --> trailer --> whole
+ *   size --> data --> endOfData --> size ... --> trailer --> complete
  */
 export class ChunkedBody implements Body {
   private readonly buffer: GrowableBuffer;
-  private stage: 'size' | 'data' | 'endOfData' | 'trailer' | 'whole' = 'size';
+  private stage: 'size' | 'data' | 'endOfData' | 'trailer' | 'complete' = 'size';
   /** The incomplete line received so far. */
   private line = '';
   private chunkBytesLeft = 0;
@@ -109,12 +104,12 @@ export class ChunkedBody implements Body {
   }
 
   get isComplete(): boolean {
-    return this.stage === 'whole';
+    return this.stage === 'complete';
   }
 
   push(bytes: Buffer): number {
     let at = 0;
-    while (at < bytes.length && this.stage !== 'whole') {
+    while (at < bytes.length && this.stage !== 'complete') {
       if (this.stage === 'data') at += this.pushData(bytes.subarray(at));
       else at += this.pushLine(bytes, at);
     }
@@ -160,7 +155,7 @@ export class ChunkedBody implements Body {
       if (this.buffer.length + this.chunkBytesLeft > this.lengthMax) throw this.tooLarge();
       this.stage = this.chunkBytesLeft === 0 ? 'trailer' : 'data';
     } else if (line === '') {
-      this.stage = 'whole';
+      this.stage = 'complete';
     } else {
       this.trailerLines += 1;
       if (this.trailerLines > trailerLinesMax || !trailerField.test(line))
@@ -192,7 +187,8 @@ export class BodyReader {
 
   /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
   takeIfBuffered({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
-    return expect !== null || contentLength === null ? null : takeBufferedBody(contentLength, unread);
+    if (expect !== null || contentLength === null || unread.length < contentLength) return null;
+    return allocateCopy(unread.subarray(0, contentLength));
   }
 
   begin(head: RequestHead, endpoint: Endpoint): void {

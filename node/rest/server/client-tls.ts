@@ -23,14 +23,9 @@ export const tlsHandshakeByte = 0x16;
 const clusterKeyTlsOptions = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 const addressesMax = 20;
 
-/** Counts of plaintext requests received while TLS is enabled. */
-export interface PlaintextRequestCounts {
-  served: number;
-  rejected: number;
-}
-
 export class ClientTls {
-  readonly plaintextCounts: PlaintextRequestCounts = { served: 0, rejected: 0 };
+  /** Counts of plaintext requests received while TLS is enabled. */
+  readonly plaintextCounts = { served: 0, rejected: 0 };
   private readonly addresses = new Set<string>();
   private readonly keyContext: SecureContext | null;
 

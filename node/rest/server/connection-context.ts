@@ -11,25 +11,35 @@ import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
 import type { ResponseBacklog, ResponseWriter } from './response-writer.js';
 import type { StreamLimiter } from './response-stream.js';
+import type { RequestAuthorizer } from '../auth/authorizer.js';
 
-export interface ConnectionContext<Connection> {
-  routes: ServedRoutes;
-  httpLimits: HttpLimits;
-  bodyMemory: BodyMemoryBudget;
-  writer: ResponseWriter;
-  guard: OriginGuard;
+/** The services that every route needs, whether the data server or Express serves it. */
+export interface RequestServices {
   service: KvService;
-  tls: ClientTls;
+  authorizer: RequestAuthorizer | null;
+  guard: OriginGuard;
   loopbackBypass: LoopbackBypass;
   faults: RequestErrorBoundary;
+}
+
+/** The options of the HTTP server that it passes on to its connections. */
+export interface ConnectionOptions extends RequestServices {
+  routes: ServedRoutes;
+  httpLimits: HttpLimits;
+  tls: ClientTls;
+  /** Reports a response with a 5xx status on a data route. */
+  failed: (request: FailedRequest) => void;
+  /** Reports a request that was rejected without being executed. */
+  onRejected: (method: string, status: number) => void;
+}
+
+export interface ConnectionContext<Connection> extends ConnectionOptions {
+  bodyMemory: BodyMemoryBudget;
+  writer: ResponseWriter;
   backlog: ResponseBacklog;
   streams: StreamLimiter;
   now(): number;
   isLeaving(): boolean;
-  /** Reports a response with a 5xx status. */
-  failed(request: FailedRequest): void;
-  /** Reports a request that was rejected without being executed. */
-  onRejected(method: string, status: number): void;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */
   handOver(socket: Socket, unread: Buffer): void;
   /** Starts a TLS handshake. `unread` holds the handshake bytes received so far. */

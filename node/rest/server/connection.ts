@@ -31,6 +31,7 @@ import { CurrentRequest } from './current-request.js';
 import { headTooLargeError, looksMalformed, notHttpError, parseHead } from './parse-head.js';
 import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
+import { notAppliedError } from '../../service/json-fields.js';
 
 type State = 'head' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
 
@@ -39,7 +40,7 @@ const emptyValue = new Uint8Array(0);
 const headEnd = Buffer.from('\r\n\r\n');
 const continueLine = 'HTTP/1.1 100 Continue\r\n\r\n';
 /** Amount of buffered pipelined data above which the socket is paused. */
-const aheadBytesMax = 64 * 1024;
+const pipelinedBytesMax = 64 * 1024;
 const discardedBytesMax = 8 * 1024 * 1024;
 
 export class Connection {
@@ -53,7 +54,7 @@ export class Connection {
   private readonly body: BodyReader;
   private discarded = 0;
   /** Whether the client has closed its sending side. */
-  private isEnded = false;
+  private isHalfClosed = false;
   private isAdvancing = false;
   private readonly bytes: SocketSubscription;
 
@@ -81,7 +82,7 @@ export class Connection {
 
   /** Whether the client has half-closed the connection or the connection is closed. */
   get isGone(): boolean {
-    return this.isEnded || this.state === 'closed';
+    return this.isHalfClosed || this.state === 'closed';
   }
 
   /** Time at which the idle timeout expires. Meaningful only while `isIdle`. */
@@ -125,9 +126,7 @@ export class Connection {
     if (now < this.deadline) return;
     if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
-      this.rejectAndClose(
-        new KvorumError('request-timeout', 'Nothing was applied: the request did not arrive in time.'),
-      );
+      this.rejectAndClose(notAppliedError('request-timeout', 'the request did not arrive in time'));
     else this.socket.destroy();
   }
 
@@ -139,21 +138,18 @@ export class Connection {
     }
     this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
     if (this.state === 'head' || this.state === 'body') this.advance();
-    else if (this.unread.length > aheadBytesMax) this.socket.pause();
+    else if (this.unread.length > pipelinedBytesMax) this.socket.pause();
     // Copy the remainder, because the receive buffer is reused across all connections.
     if (this.unread.length > 0 && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
   };
 
   private readonly onEnd = (): void => {
-    this.isEnded = true;
+    this.isHalfClosed = true;
     this.keepAlive = false;
     if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
       this.rejectAndClose(
-        new KvorumError(
-          'malformed-request',
-          'Nothing was applied: the connection closed before the request was complete.',
-        ),
+        notAppliedError('malformed-request', 'the connection closed before the request was complete'),
       );
   };
 
@@ -238,12 +234,11 @@ export class Connection {
       return false;
     }
     this.request.begin(head, route);
-    if (this.isOverLimit)
-      throw new KvorumError('overloaded', 'Nothing was applied: this worker has too many connections.');
+    if (this.isOverLimit) throw notAppliedError('overloaded', 'this worker has too many connections');
     const rejection = this.context.guard.rejectionReason(head, this.request.isLoopback);
     if (rejection !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${rejection}`);
     this.unread = this.unread.subarray(headLength);
-    this.keepAlive = keepAlive && !this.isEnded;
+    this.keepAlive = keepAlive && !this.isHalfClosed;
     const hasBody = head.isChunked || (head.contentLength ?? 0) > 0;
     if (!hasBody && this.context.guard.isPreflight(head)) {
       this.send({ status: 204, headers: preflightHeaders(route.allow), body: '' });
@@ -324,11 +319,8 @@ export class Connection {
     this.request.addFields(response);
     if (response.source !== undefined) return this.beginStream(response, response.source);
     const close = !this.keepAlive || this.context.isLeaving();
-    const [first = '', second] = this.context.writer.serialize(
-      response,
-      this.request.method !== 'HEAD',
-      close,
-    );
+    const withBody = this.request.method !== 'HEAD';
+    const [first = '', second] = this.context.writer.serialize(response, withBody, close);
     if (second !== undefined) this.socket.cork();
     let isFlushed = this.socket.write(first, 'latin1');
     if (second !== undefined) {
@@ -340,8 +332,8 @@ export class Connection {
   }
 
   private checkStreamAllowed(): KvorumError | null {
-    const lost = this.request.reauthorize();
-    if (lost !== null || !this.context.streams.isFull) return lost;
+    const rejection = this.request.reauthorize();
+    if (rejection !== null || !this.context.streams.isFull) return rejection;
     return new KvorumError('overloaded', 'This worker has too many open streams.');
   }
 

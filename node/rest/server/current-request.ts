@@ -20,14 +20,9 @@ import type { ApiRequest } from '../request-types.js';
 import type { ServedRoute } from '../data-routes.js';
 import type { PathAndQuery } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
-import type { ConnectionContext } from './connection-context.js';
+import type { ConnectionOptions } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
 import type { RespondCallback } from '../endpoint.js';
-
-type Context = Pick<
-  ConnectionContext<never>,
-  'service' | 'guard' | 'tls' | 'loopbackBypass' | 'faults' | 'failed' | 'onRejected'
->;
 
 export class CurrentRequest implements AuthContext, Caller {
   method = '';
@@ -62,7 +57,7 @@ export class CurrentRequest implements AuthContext, Caller {
   endWaiting: (() => void) | null = null;
 
   constructor(
-    private readonly context: Context,
+    private readonly context: ConnectionOptions,
     private readonly socket: Socket,
     private readonly connection: { readonly isGone: boolean },
   ) {
@@ -186,9 +181,8 @@ export class CurrentRequest implements AuthContext, Caller {
 
   /** Reauthorizes the request. Returns the error if it is no longer allowed, and null otherwise. */
   reauthorize(): KvorumError | null {
-    const rejectionResponse = this.isSecure || this.isLocal ? null : this.context.tls.plaintextRejection;
-    if (rejectionResponse !== null || this.apiRequest === null || this.verification !== null)
-      return rejectionResponse;
+    const rejection = this.isSecure || this.isLocal ? null : this.context.tls.plaintextRejection;
+    if (rejection !== null || this.apiRequest === null || this.verification !== null) return rejection;
     try {
       this.context.service.authorize(this, this.apiRequest);
       return null;

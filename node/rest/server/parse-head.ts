@@ -51,7 +51,7 @@ function endOfLine(text: string, from: number): number {
   return end < 0 ? text.length : end;
 }
 
-function parseRequestLine(line: string): { head: RequestHead; isVersion11: boolean; keepAlive: boolean } {
+function parseRequestLine(line: string): ParsedHead {
   const afterMethod = line.indexOf(' ');
   const afterTarget = line.indexOf(' ', afterMethod + 1);
   if (afterMethod < 1 || afterTarget < 0) throw malformed('the request line is not METHOD TARGET VERSION');
@@ -114,7 +114,7 @@ export function looksMalformed(bytes: Buffer): boolean {
 }
 
 export function notHttpError(): KvorumError {
-  return new KvorumError('malformed-request', 'The request is not valid HTTP: lines must end in CRLF.');
+  return malformed('lines must end in CRLF');
 }
 
 /** Returns the error for an oversized head: 414 if the request line is too long, and otherwise 431. */

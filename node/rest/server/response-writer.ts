@@ -80,6 +80,7 @@ export class ResponseWriter {
  * bounds the total size of such responses.
  */
 const smallBytes = 16 * 1024;
+const buffersFull = 'The response buffers are full because too many clients read slowly.';
 const droppedResponse =
   'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
   'Retry with the same Idempotency-Key.';
@@ -100,10 +101,7 @@ export class ResponseBacklog {
     const bodyBytes = response.body.length;
     if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return response;
     if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
-    return problemResponse(
-      'overloaded',
-      'The response buffers are full because too many clients read slowly.',
-    );
+    return problemResponse('overloaded', buffersFull);
   }
 
   /**

@@ -6,41 +6,21 @@ import { createServer as createHttpServer, type RequestListener } from 'node:htt
 import { createServer, type Server, type Socket } from 'node:net';
 import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../core/errors.js';
-import type { OriginGuard } from '../../../platform/http/origin-guard.js';
-import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
-import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import type { Clock } from '../../../platform/time/clock.js';
-import type { KvService } from '../../service/kv-service.js';
-import type { RequestAuthorizer } from '../auth/authorizer.js';
-import type { ServedRoutes } from '../data-routes.js';
 import { errorResponse } from '../../../platform/http/response.js';
-import type { FailedRequest } from '../request-id.js';
-import type { HttpLimits } from './limits.js';
 import type { BodyMemoryBudget } from './body.js';
 import { Connection } from './connection.js';
-import type { ConnectionContext } from './connection-context.js';
-import type { ClientTls } from './client-tls.js';
+import type { ConnectionContext, ConnectionOptions } from './connection-context.js';
 import { HandshakeQueue } from './pending-handshakes.js';
 import { ResponseBacklog, ResponseWriter } from './response-writer.js';
 import { StreamLimiter } from './response-stream.js';
+import { notAppliedError } from '../../service/json-fields.js';
 
-export interface HttpServerOptions {
-  routes: ServedRoutes;
+export interface HttpServerOptions extends ConnectionOptions {
   /** Handler for all requests that match none of `routes`. */
   fallbackHandler: RequestListener;
   clock: Clock;
-  httpLimits: HttpLimits;
-  guard: OriginGuard;
-  service: KvService;
-  authorizer: RequestAuthorizer | null;
-  tls: ClientTls;
-  loopbackBypass: LoopbackBypass;
-  faults: RequestErrorBoundary;
-  /** Reports a 5xx response on a data route. */
-  failed(request: FailedRequest): void;
-  /** Reports a request that was rejected without being executed. */
-  onRejected(method: string, status: number): void;
   /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
   onConnectionDropped(action: 'evicted' | 'rejected'): void;
 }
@@ -65,9 +45,8 @@ export class HttpServer {
   private readonly handedOver = new Set<Socket>();
   private readonly handshakes: HandshakeQueue;
   private readonly fallback;
-  private readonly writer: ResponseWriter;
   private readonly context: ConnectionContext<Connection>;
-  private buffered = 0;
+  private bufferedBodyBytes = 0;
   private leaving = false;
   private stopSweeping: (() => void) | null = null;
   /** The number of connections accepted so far. */
@@ -78,30 +57,23 @@ export class HttpServer {
   private readonly onEmpty = new Set<() => void>();
 
   constructor(private readonly options: HttpServerOptions) {
-    this.writer = new ResponseWriter(options.clock, options.httpLimits.idleMs);
+    const { httpLimits, tls, faults } = options;
     this.context = this.createContext();
-    this.handshakes = new HandshakeQueue({
-      tls: options.tls,
-      faults: options.faults,
-      withinMs: options.httpLimits.headMs,
-      onSecureSocket: (socket) => this.accept(socket),
+    const onSecureSocket = (socket: Socket) => this.accept(socket);
+    this.handshakes = new HandshakeQueue({ tls, faults, withinMs: httpLimits.headMs, onSecureSocket });
+    this.fallback = createHttpServer({ maxHeaderSize: httpLimits.headBytesMax }, (request, response) => {
+      // Close after one response, so that the client's next request is routed by the data server again.
+      response.setHeader('Connection', 'close');
+      options.fallbackHandler(request, response);
     });
-    this.fallback = createHttpServer(
-      { maxHeaderSize: options.httpLimits.headBytesMax },
-      (request, response) => {
-        // Close after one response, so that the client's next request is routed by the data server again.
-        response.setHeader('Connection', 'close');
-        options.fallbackHandler(request, response);
-      },
-    );
     this.fallback.on('clientError', (_error, socket) => {
       const response = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
       if (!socket.writable) return;
-      for (const part of this.writer.serialize(response, true, true)) socket.write(part, 'latin1');
+      for (const part of this.context.writer.serialize(response, true, true)) socket.write(part, 'latin1');
       socket.end();
     });
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));
-    this.server.maxConnections = options.httpLimits.connectionsMax + spareConnections;
+    this.server.maxConnections = httpLimits.connectionsMax + spareConnections;
     this.server.on('connection', () => (this.accepted += 1));
     this.server.on('drop', () => options.onConnectionDropped('rejected'));
     options.authorizer?.onChange(() => this.recheck());
@@ -203,24 +175,16 @@ export class HttpServer {
   }
 
   private createContext(): ConnectionContext<Connection> {
-    const { routes, httpLimits, clock, guard, service, tls, loopbackBypass, faults } = this.options;
+    const { httpLimits, clock } = this.options;
     return {
-      routes,
-      guard,
-      service,
-      tls,
-      loopbackBypass,
-      faults,
+      ...this.options,
       backlog: new ResponseBacklog(httpLimits.waitingBytesMax),
       streams: new StreamLimiter(httpLimits.streamsMax, (count) => {
         this.server.maxConnections = httpLimits.connectionsMax + count + spareConnections;
       }),
-      httpLimits,
-      writer: this.writer,
+      writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
       isLeaving: () => this.leaving && !this.isStoppingListener,
-      failed: (request) => this.options.failed(request),
-      onRejected: (method, status) => this.options.onRejected(method, status),
       bodyMemory: this.bodyMemory(),
       handOver: (socket, unread) => this.handOver(socket, unread),
       secure: (socket, unread) => {
@@ -238,15 +202,12 @@ export class HttpServer {
   private bodyMemory(): BodyMemoryBudget {
     return {
       reserve: (bytes) => {
-        if (this.buffered + bytes > this.options.httpLimits.bufferedBytesMax)
-          throw new KvorumError(
-            'overloaded',
-            'Nothing was applied: too many request bodies are being uploaded.',
-          );
-        this.buffered += bytes;
+        if (this.bufferedBodyBytes + bytes > this.options.httpLimits.bufferedBytesMax)
+          throw notAppliedError('overloaded', 'too many request bodies are being uploaded');
+        this.bufferedBodyBytes += bytes;
       },
       release: (bytes) => {
-        this.buffered -= bytes;
+        this.bufferedBodyBytes -= bytes;
       },
     };
   }

@@ -1,6 +1,7 @@
 /**
  * The import operation. A file of any length is processed in chunks of 8 MiB. Each chunk is validated and
- * authorized completely before any of its rows is stored, so an invalid file of up to that size stores nothing.
+ * authorized completely before any of its rows is stored, so an invalid file of up to that size stores
+ * nothing.
  */
 import { type Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -50,10 +51,7 @@ export function permissionsOfRow({ write, isRead }: RowRequest): RequiredPermiss
   return isRead ? [{ verb: 'read', keys: write.key }] : permissionsOfWrite(write);
 }
 
-export interface ImportResult {
-  stored: number;
-  counts: RowWriter['counts'];
-  samples: RowWriter['samples'];
+export interface ImportResult extends Pick<RowWriter, 'stored' | 'counts' | 'samples'> {
   /** Line numbers of the rows that were skipped because their owner key does not exist. */
   ownerMissingLines: number[];
 }
@@ -70,7 +68,7 @@ export class ImportError extends KvorumError {
 }
 
 /** Maximum number of rows that are parsed, authorized and written as one batch. */
-const windowRowsMax = 1_000;
+const batchRowsMax = 1_000;
 /** Number of rows that are written before throttling starts, so that small imports are never delayed. */
 const unthrottledRows = 4_000;
 const trailerFields = ['end', 'rows', 'omitted'];
@@ -188,9 +186,8 @@ export class FileImporter {
     try {
       row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
     } catch (error) {
-      throw error instanceof KvorumError
-        ? this.failure('invalid-import', describeRowError(fields, error))
-        : error;
+      if (!(error instanceof KvorumError)) throw error;
+      throw this.failure('invalid-import', describeRowError(fields, error));
     }
     const { write } = row;
     const isPlainPut =
@@ -203,11 +200,8 @@ export class FileImporter {
 
   private requestFor({ write }: ImportRow, isRead: boolean): RowRequest {
     // A comparison makes the write conditional.
-    return {
-      type: 'row',
-      write: this.options.onConflict === null ? write : { ...write, condition: ifAbsent },
-      isRead,
-    };
+    const checked = this.options.onConflict === null ? write : { ...write, condition: ifAbsent };
+    return { type: 'row', write: checked, isRead };
   }
 
   private authorize(row: ImportRow): void {
@@ -228,26 +222,26 @@ export class FileImporter {
   private async storeChunk({ isLast }: { isLast: boolean }): Promise<void> {
     const { chunk, lastLines } = this;
     [this.chunk, this.chunkBytes, this.lastLines] = [[], 0, new Map<string, number>()];
-    let window = new Map<string, ImportRow>();
+    let batch = new Map<string, ImportRow>();
     for (const { line, text } of chunk) {
       const row = this.parseRow(this.parseObject(text), line);
       const hash = createHash('sha256').update(`${this.options.idempotencyKey}\n${line}\n`).update(text);
       row.idempotencyKey = `import-${hash.digest('base64url').slice(0, 22)}`;
       const key = toKeyString(row.write.key);
       row.mayBeOverwritten = !isLast || lastLines.get(key) !== line;
-      if (window.has(key) || window.size >= windowRowsMax) {
-        await this.storeWindow(window);
-        window = new Map();
+      if (batch.has(key) || batch.size >= batchRowsMax) {
+        await this.storeBatch(batch);
+        batch = new Map();
       }
-      window.set(key, row);
+      batch.set(key, row);
     }
-    if (window.size > 0) await this.storeWindow(window);
+    if (batch.size > 0) await this.storeBatch(batch);
   }
 
-  private async storeWindow(window: ReadonlyMap<string, ImportRow>): Promise<void> {
+  private async storeBatch(batch: ReadonlyMap<string, ImportRow>): Promise<void> {
     if (this.processedRows >= unthrottledRows) await this.options.throttle();
-    const own = [...window.values()];
-    const { released, superseded } = this.deferred.release(new Set(window.keys()));
+    const own = [...batch.values()];
+    const { released, superseded } = this.deferred.release(new Set(batch.keys()));
     const rows = [...own, ...released];
     // Permissions may have been revoked since the rows arrived.
     for (const row of rows) this.authorize(row);
@@ -269,10 +263,8 @@ export class FileImporter {
     const { overflow, remaining } = this.deferred;
     if (overflow !== null) {
       const problem = `line ${overflow.firstLine}: too many rows precede their owner`;
-      throw this.ownerFailure(
-        `${problem}; import the file again to store them`,
-        overflow.count + remaining.length,
-      );
+      const count = overflow.count + remaining.length;
+      throw this.ownerFailure(`${problem}; import the file again to store them`, count);
     }
     // An owner with an expiry time can legitimately be gone.
     const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
@@ -282,8 +274,7 @@ export class FileImporter {
       throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);
     }
     const { stored, counts, samples } = this.writer;
-    const ownerMissingLines = remaining.map(({ line }) => line);
-    return { stored, counts, samples, ownerMissingLines };
+    return { stored, counts, samples, ownerMissingLines: remaining.map(({ line }) => line) };
   }
 
   private ownerFailure(problem: string, count: number): ImportError {

@@ -33,12 +33,9 @@ type Fields = Readonly<Record<string, unknown>>;
 const commonShape = { version: z.string().optional(), deleted: z.boolean().optional() };
 const timestamp = z.iso
   .datetime({ offset: true, error: 'must be an RFC 3339 timestamp such as 2030-01-31T12:00:00Z' })
-  .transform((text) => Date.parse(text));
-const putRow = putSchema({
-  ...commonShape,
-  expiresAt: timestamp.optional(),
-  notBefore: timestamp.optional(),
-});
+  .transform((text) => Date.parse(text))
+  .optional();
+const putRow = putSchema({ ...commonShape, expiresAt: timestamp, notBefore: timestamp });
 const deleteRow = deleteSchema(commonShape);
 
 /**

@@ -9,10 +9,10 @@ import type { Clock, KvBackend } from '../../ports.js';
 import { recordNoOpWrite } from '../no-op-write.js';
 import {
   decodeTransactionOutcome,
-  defaultOperationFields,
   toStoreOperation,
   toWriteResult,
   transactionOperation,
+  remainingTtlTransaction,
   type WriteResult,
 } from '../store-operations.js';
 import { ifAbsent, unconditional, type Put, type Write } from '../write.js';
@@ -37,8 +37,7 @@ import { decodeKey } from '../json-fields.js';
  * - `conflict`: the row's own condition is not met.
  * - `expired`: the row's expiry time has passed.
  */
-export type RowOutcome =
-  'written' | 'created' | 'replaced' | 'unchanged' | 'skipped' | 'conflict' | 'expired';
+export type RowOutcome = keyof RowWriter['counts'];
 
 export interface RowWriterOptions {
   store: Pick<KvBackend, 'read' | 'write'>;
@@ -124,15 +123,15 @@ export class RowWriter {
    * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds.
    */
   async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
-    await this.settle(rows.filter((row) => ownerOfRow(row) === null));
+    await this.writeWithRetries(rows.filter((row) => ownerOfRow(row) === null));
     const dependents = rows.filter((row) => ownerOfRow(row) !== null);
     const ownerMissing: ImportRow[] = [];
     while (dependents.length > 0)
-      ownerMissing.push(...(await this.settle(dependents.splice(0, concurrentDependentsMax))));
+      ownerMissing.push(...(await this.writeWithRetries(dependents.splice(0, concurrentDependentsMax))));
     return ownerMissing;
   }
 
-  private async settle(rows: readonly ImportRow[]): Promise<ImportRow[]> {
+  private async writeWithRetries(rows: readonly ImportRow[]): Promise<ImportRow[]> {
     const { clock } = this.options;
     const ownerMissing: ImportRow[] = [];
     let pending = rows.map((row): PendingRow => ({ row, uncertain: null }));
@@ -159,24 +158,18 @@ export class RowWriter {
     if (onConflict === null)
       return live.map((pending) => ({ pending, write: pending.row.write, outcome: 'written' }));
     const planned: PlannedWrite[] = [];
-    await runAll(
-      live.map((pending) => ({ pending, write: pending.row.write })),
-      readWeight,
-      ({ pending, write: put }, onItemDone) => {
-        if (put.type !== 'put') return onItemDone();
-        compareWithCurrentValue(store, put, onConflict, (result) => {
-          if ('detail' in result) fail(attempt, pending, result.detail);
-          else if (result.write !== null && !isDryRun)
-            planned.push({ ...result, write: result.write, pending });
-          else
-            this.count(
-              pending.row,
-              result.outcome === 'unchanged' ? (pending.uncertain ?? 'unchanged') : result.outcome,
-            );
-          onItemDone();
-        });
-      },
-    );
+    const puts = live.map((pending) => ({ pending, write: pending.row.write }));
+    await runAll(puts, readWeight, ({ pending, write: put }, onItemDone) => {
+      if (put.type !== 'put') return onItemDone();
+      compareWithCurrentValue(store, put, onConflict, (result) => {
+        if ('detail' in result) fail(attempt, pending, result.detail);
+        else if (result.write !== null && !isDryRun)
+          planned.push({ ...result, write: result.write, pending });
+        else if (result.outcome === 'unchanged') this.count(pending.row, pending.uncertain ?? 'unchanged');
+        else this.count(pending.row, result.outcome);
+        onItemDone();
+      });
+    });
     return planned;
   }
 
@@ -284,13 +277,12 @@ function compareWithCurrentValue(
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);
     if (key.length > expiringKeyBytesMax) return done({ outcome: 'unchanged', write: null });
-    const operations = [{ ...defaultOperationFields, type: 'left', key } as const];
-    const transaction = { conditions: [], operations, reads: [expiryRecordKey(key)] };
+    const transaction = remainingTtlTransaction(key, [expiryRecordKey(key)]);
     store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
       const [record] = decodeTransactionOutcome(outcome)?.rows ?? [];
       if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
-      const deadline = record.version === null ? null : parseExpiryRecord(record.value);
-      const current = matchesVersionList({ versions }, deadline?.version ?? null) ? deadline : null;
+      const stored = record.version === null ? null : parseExpiryRecord(record.value);
+      const current = matchesVersionList({ versions }, stored?.version ?? null) ? stored : null;
       done(hasSameExpiry(put, current) ? { outcome: 'unchanged', write: null } : replaced);
     });
   });
@@ -300,7 +292,7 @@ function compareWithCurrentValue(
  * Returns whether an imported row and the stored key expire in the same way. Any two TTLs count as equal,
  * because their times never match exactly and an import must not undo a TTL renewal.
  */
-function hasSameExpiry({ expiry }: Put, deadline: ExpiryRecord | null): boolean {
-  if (expiry === null || deadline === null) return expiry === null && deadline === null;
-  return deadline.owner === (expiry.type === 'owner' ? toKeyString(expiry.owner) : undefined);
+function hasSameExpiry({ expiry }: Put, stored: ExpiryRecord | null): boolean {
+  if (expiry === null || stored === null) return expiry === null && stored === null;
+  return stored.owner === (expiry.type === 'owner' ? toKeyString(expiry.owner) : undefined);
 }

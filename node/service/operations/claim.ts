@@ -4,7 +4,7 @@ import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
 import type { WaitResult } from '../key-change-waiter.js';
-import type { Caller, Operation, OperationContext } from '../operation.js';
+import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
   defaultOperationFields,
@@ -16,7 +16,7 @@ import {
 } from '../store-operations.js';
 import { release } from './release.js';
 
-export interface ClaimCommand {
+export interface ClaimCommand extends IdempotentCommand {
   type: 'claim';
   queue: Uint8Array;
   /** How long the job stays reserved for the claiming client, in milliseconds. */
@@ -24,8 +24,6 @@ export interface ClaimCommand {
   /** How long to wait if no job is available. */
   waitMs: number;
   policy: RetryPolicy;
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
 }
 
 /**
@@ -79,40 +77,23 @@ function attemptClaim(
   done: (outcome: Outcome) => void,
 ): void {
   const { queue, ttlMs, policy, idempotencyKey } = command;
-  const operation = {
-    ...defaultOperationFields,
-    type: 'claim',
-    key: queue,
-    by: ttlMs,
-    value: encodeRetryPolicy(policy),
-  } as const;
-  runTransaction(
-    { conditions: [], operations: [operation], reads: [] },
-    idempotencyKey,
-    caller,
-    context,
-    (result) => {
-      if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
-      const [job] = result.rows;
-      if (job === undefined) return done(unexpectedResult);
-      // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-      if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflict);
-      const claimed = { ...result, job, attempt: result.numbers[0] };
-      if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
-      // Without an idempotency key, a disconnected client cannot recover the job by retrying.
-      if (caller.isGone && idempotencyKey === '') {
-        const cancel = {
-          type: 'release',
-          key: job.key,
-          version: result.version,
-          retry: 'cancel',
-          idempotencyKey,
-        } as const;
-        release.run(cancel, caller, context, () => undefined);
-      }
-      done(claimed);
-    },
-  );
+  const value = encodeRetryPolicy(policy);
+  const operations = [{ ...defaultOperationFields, type: 'claim', key: queue, by: ttlMs, value } as const];
+  runTransaction({ conditions: [], operations, reads: [] }, idempotencyKey, caller, context, (result) => {
+    if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
+    const [job] = result.rows;
+    if (job === undefined) return done(unexpectedResult);
+    // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
+    if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflict);
+    const claimed = { ...result, job, attempt: result.numbers[0] };
+    if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
+    // Without an idempotency key, a disconnected client cannot recover the job by retrying.
+    if (caller.isGone && idempotencyKey === '') {
+      const cancel = { type: 'release', key: job.key, version: result.version, retry: 'cancel' } as const;
+      release.run({ ...cancel, idempotencyKey }, caller, context, () => undefined);
+    }
+    done(claimed);
+  });
 }
 
 /**

@@ -78,10 +78,8 @@ class RangeDeletion {
         const isOwner = ({ key }: RangeRow) =>
           markers.size > 0 && markers.has(toKeyString(dependentsMarkerKey(key)));
         this.postponed.push(...page.rows.filter(isOwner));
-        this.deleteRows(
-          page.rows.filter((row) => !isOwner(row)),
-          () => this.afterPage(page.next),
-        );
+        const others = page.rows.filter((row) => !isOwner(row));
+        this.deleteRows(others, () => this.afterPage(page.next));
       });
     });
   }
@@ -138,11 +136,8 @@ function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
     end: dependentRecordRange(last).end.subarray(0, maxRangeBoundBytes),
   };
   // The delimiter collapses the internal rows of one owner.
-  return {
-    ...rangeQuery(range, 2 * pageRows, 'keys'),
-    prefix: allDependentRecordsRange.start,
-    delimiter: Uint8Array.of(0),
-  };
+  const grouping = { prefix: allDependentRecordsRange.start, delimiter: Uint8Array.of(0) };
+  return { ...rangeQuery(range, 2 * pageRows, 'keys'), ...grouping };
 }
 
 function deletionOf({ key, version }: RangeRow): DeleteCommand {

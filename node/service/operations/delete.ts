@@ -1,12 +1,9 @@
 /** Deletes one key. */
-import type { Operation } from '../operation.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
 import { toStoreOperation, toWriteResult, type WriteResult } from '../store-operations.js';
 import { permissionsOfWrite, type Delete } from '../write.js';
 
-export interface DeleteCommand extends Delete {
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
-}
+export type DeleteCommand = Delete & IdempotentCommand;
 
 export const deleteKey: Operation<DeleteCommand, WriteResult> = {
   access: 'write',

@@ -2,7 +2,7 @@
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
-import type { Operation } from '../operation.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
   defaultOperationFields,
@@ -22,10 +22,7 @@ export interface EnqueueFields {
   delayMs: number;
 }
 
-export interface EnqueueCommand extends EnqueueFields {
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
-}
+export type EnqueueCommand = EnqueueFields & IdempotentCommand;
 
 /** The result of adding a job to a queue. On success, `job` is the key that was generated for the job. */
 export type EnqueueResult = (AppliedWrite & { job: Uint8Array }) | TransactionFailure;
@@ -39,12 +36,8 @@ export function permissionsOfEnqueue({ key }: EnqueueFields): RequiredPermission
 }
 
 /** Returns the transaction operations of an enqueue. */
-export function operationsOfEnqueue({
-  key,
-  value,
-  contentType,
-  delayMs,
-}: EnqueueFields): TransactionOperation[] {
+export function operationsOfEnqueue(job: EnqueueFields): TransactionOperation[] {
+  const { key, value, contentType, delayMs } = job;
   return [{ ...defaultOperationFields, type: 'append', key, value, contentType, by: delayMs }];
 }
 

@@ -8,8 +8,8 @@ import {
   listWithExpiry,
   readJobDelays,
   createPageReader,
-  ReadFailure,
   readRemainingTtl,
+  toNotApplied,
   type RowWithExpiry,
   type PageReader,
 } from '../list-with-expiry.js';
@@ -48,7 +48,7 @@ export const exportKeys: Operation<ExportCommand, ExportResult> = {
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
   run(command, caller, context, done) {
-    void readPage(command, caller, context).then(done);
+    void readPage(command, caller, context).catch(toNotApplied).then(done);
   },
 };
 
@@ -66,15 +66,8 @@ async function readPage(
     if (owner !== undefined) return !omitsExpiring && context.permits(caller, { verb: 'read', keys: owner });
     return !omitsExpiring || remainingMs === undefined;
   });
-  let owners: Map<string, number | null>;
-  let delays: Map<RowWithExpiry, number>;
-  try {
-    owners = await readOwners(store, included);
-    delays = await readJobDelays(store, query, included);
-  } catch (error) {
-    if (error instanceof ReadFailure) return error.outcome;
-    throw error;
-  }
+  const owners = await readOwners(store, included);
+  const delays = await readJobDelays(store, query, included);
   // Taken after the reads, so that no expiry time is too early.
   const wallMs = context.clock.wall();
   const rows = included.flatMap((row) => {
@@ -85,7 +78,7 @@ async function readPage(
   });
   const readAfter = (key: Uint8Array) => {
     const range = { ...query.range, start: positionAfterKey(key) };
-    return readPage({ ...command, query: { ...query, range } }, caller, context);
+    return readPage({ ...command, query: { ...query, range } }, caller, context).catch(toNotApplied);
   };
   return { type: 'found', rows, omitted: page.rows.length - included.length, after: page.after, readAfter };
 }
@@ -94,10 +87,7 @@ async function readPage(
  * Returns the remaining TTL of each owner key that the rows refer to, indexed by the key as a string. See
  * {@link readRemainingTtl}.
  */
-async function readOwners(
-  store: PageReader,
-  rows: readonly RowWithExpiry[],
-): Promise<Map<string, number | null>> {
+async function readOwners(store: PageReader, rows: RowWithExpiry[]): Promise<Map<string, number | null>> {
   const times = new Map<string, number | null>();
   const owners = new Map(
     rows.flatMap(({ owner }) => (owner === undefined ? [] : [[toKeyString(owner), owner] as const])),

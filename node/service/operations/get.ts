@@ -9,9 +9,9 @@ import type {
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import {
-  defaultOperationFields,
   decodeTransactionOutcome,
   transactionOperation,
+  remainingTtlTransaction,
 } from '../store-operations.js';
 import { matchesVersionList, type VersionList } from '../versions.js';
 import { malformedQuery } from '../write.js';
@@ -38,8 +38,6 @@ export interface GetCommand extends ReadConditions {
   waitMs: number;
 }
 
-type KeyState = { type: 'found'; row: Row; valueBytes: number } | { type: 'missing' };
-
 /**
  * Metadata of a completed read. For a read that is not linearizable, `staleMs` is an upper bound on how
  * outdated the result is.
@@ -49,10 +47,12 @@ interface ReadMetadata {
   expiresInMs?: number;
 }
 
+/** The result of a read, before its conditions are evaluated. */
+type KeyState =
+  (ReadMetadata & ({ type: 'found'; row: Row; valueBytes: number } | { type: 'missing' })) | NotApplied;
+
 export type ReadResult =
-  | (ReadMetadata & KeyState)
-  | (ReadMetadata & { type: 'notModified' | 'preconditionFailed'; current: Version | null })
-  | NotApplied;
+  KeyState | (ReadMetadata & { type: 'notModified' | 'preconditionFailed'; current: Version | null });
 
 export type GetResult = WaitResult<ReadResult>;
 
@@ -89,10 +89,7 @@ function read(command: GetCommand, { store }: OperationContext, done: (result: R
 }
 
 /** Evaluates a read's `ifMatch` and `ifNoneMatch` conditions, and returns the final result. */
-export function applyConditions(
-  { ifMatch, ifNoneMatch }: ReadConditions,
-  state: (ReadMetadata & KeyState) | NotApplied,
-): ReadResult {
+export function applyConditions({ ifMatch, ifNoneMatch }: ReadConditions, state: KeyState): ReadResult {
   if (state.type === 'notApplied') return state;
   const current = state.type === 'found' ? state.row.version : null;
   const { staleMs, expiresInMs } = state;
@@ -123,24 +120,17 @@ function readWithExpiry(
   context: OperationContext,
   done: (result: ReadResult) => void,
 ): void {
-  const { key } = command;
-  const operations = [{ ...defaultOperationFields, type: 'left', key } as const];
-  const operation = transactionOperation({ conditions: [], operations, reads: [key] }, '', context.limits);
+  const transaction = remainingTtlTransaction(command.key, [command.key]);
+  const operation = transactionOperation(transaction, '', context.limits);
   context.write(caller, operation, (outcome) => done(applyConditions(command, stateOf(outcome))));
 }
 
-function stateOf(outcome: WriteOutcome): (ReadMetadata & KeyState) | NotApplied {
+function stateOf(outcome: WriteOutcome): KeyState {
   if (outcome.type === 'notApplied') return outcome;
   const { rows: [row] = [], numbers: [remainingMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
   if (row === undefined) return notApplied('unavailable', 'the primary did not respond');
   const { version, contentType, value } = row;
   if (version === null) return { type: 'missing', staleMs: null };
-  const expiry = remainingMs < 0 ? {} : { expiresInMs: remainingMs };
-  return {
-    type: 'found',
-    row: { version, contentType, value },
-    valueBytes: value.length,
-    staleMs: null,
-    ...expiry,
-  };
+  const metadata = remainingMs < 0 ? { staleMs: null } : { staleMs: null, expiresInMs: remainingMs };
+  return { type: 'found', row: { version, contentType, value }, valueBytes: value.length, ...metadata };
 }

@@ -1,7 +1,6 @@
 /** Adds to an integer that is stored as text. An absent key counts as 0. */
-import type { RequiredPermission } from '../../../core/access/permissions.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
-import type { Operation } from '../operation.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   toTransactionConditions,
   defaultOperationFields,
@@ -10,7 +9,12 @@ import {
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
-import { checkExpiringKey, checkTransactionalCondition, type Condition } from '../write.js';
+import {
+  checkExpiringKey,
+  checkTransactionalCondition,
+  permissionsOfUpdate,
+  type Condition,
+} from '../write.js';
 
 export interface IncrementFields {
   type: 'increment';
@@ -20,14 +24,13 @@ export interface IncrementFields {
   min: number | null;
   max: number | null;
   condition: Condition;
-  /** The TTL of a counter that this increment creates; null for none. An existing counter keeps its expiry. */
+  /**
+   * The TTL of a counter that this increment creates; null for none. An existing counter keeps its expiry.
+   */
   ttlMs: number | null;
 }
 
-export interface IncrementCommand extends IncrementFields {
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
-}
+export type IncrementCommand = IncrementFields & IdempotentCommand;
 
 export type IncrementResult = (AppliedWrite & { value: number | undefined }) | TransactionFailure;
 
@@ -35,14 +38,6 @@ export type IncrementResult = (AppliedWrite & { value: number | undefined }) | T
 export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where: string | null): void {
   checkTransactionalCondition(condition, where);
   if (ttlMs !== null) checkExpiringKey(key, where);
-}
-
-/** Returns the permissions for an increment, whose result reveals the value. */
-export function permissionsOfIncrement({ key }: IncrementFields): RequiredPermission[] {
-  return [
-    { verb: 'write', keys: key },
-    { verb: 'read', keys: key },
-  ];
 }
 
 /** Returns the transaction operations of an increment. */
@@ -54,7 +49,7 @@ export function operationsOfIncrement({ key, by, min, max, ttlMs }: IncrementFie
 export const increment: Operation<IncrementCommand, IncrementResult> = {
   access: 'write',
   validate: checkIncrement,
-  permissions: permissionsOfIncrement,
+  permissions: permissionsOfUpdate,
 
   run(command, caller, context, done) {
     const conditions = toTransactionConditions(command.key, command.condition);

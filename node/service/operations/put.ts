@@ -1,15 +1,13 @@
 /** Writes one key. A put with an expiry and the condition that the key is absent acquires a lock. */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
-import type { Caller, Operation, OperationContext } from '../operation.js';
+import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
 import { checkPut, isIfAbsent, malformedQuery, permissionsOfWrite, type Put } from '../write.js';
-import { renew } from './renew.js';
+import { renew, type RenewResult } from './renew.js';
 import type { WriteCallback } from '../../../core/replication/state/effect.js';
 
-export interface PutCommand extends Put {
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
+export interface PutCommand extends Put, IdempotentCommand {
   /** How long to wait for a lock that another client holds; null if the put does not wait. */
   waitMs: number | null;
 }
@@ -62,35 +60,27 @@ function putWithExpiry(
   context: OperationContext,
   done: (result: Attempt) => void,
 ): void {
-  const { condition, expiry, idempotencyKey } = command;
+  const { key, condition, expiry, idempotencyKey } = command;
   const operation = toStoreOperation(command, idempotencyKey, context.limits, context.clock.wall());
   context.write(caller, operation, (outcome) => {
     const result = toWriteResult(command, outcome);
     if (result.type !== 'applied' || !result.replayed || expiry?.type !== 'ttl') return done(result);
     if (!isIfAbsent(condition) && isRuleEnabled('retry-returns-first-result')) return done(result);
-    confirmLock(command, expiry.ttlMs, result, caller, context, done);
+    // This is a retry of a request that acquired a lock. The client counts the TTL from its latest attempt, so
+    // without a renewal it could rely on a lock that expires sooner, or that another client already holds.
+    const renewal = { key, version: result.version, ttlMs: expiry.ttlMs, idempotencyKey: '' };
+    const onRenewed = (renewed: RenewResult) => done(toLockResult(result, renewed));
+    renew.run({ type: 'renew', ...renewal }, caller, context, onRenewed);
   });
 }
 
 /**
- * Handles a retried request that had already acquired a lock, by renewing the lock. The client counts the TTL
- * from its latest attempt, so without the renewal it could rely on a lock that expires sooner, or that
- * another client already holds.
+ * Returns the result of a retried lock acquisition, given its original result and that of renewing the lock.
  */
-function confirmLock(
-  { key }: PutCommand,
-  ttlMs: number,
-  first: AppliedWrite,
-  caller: Caller,
-  context: OperationContext,
-  done: (result: Attempt) => void,
-): void {
-  const command = { type: 'renew', key, version: first.version, ttlMs, idempotencyKey: '' } as const;
-  renew.run(command, caller, context, (renewal) => {
-    if (renewal.type === 'applied') return done(first);
-    if (renewal.type === 'unknown') return done(renewal);
-    if (renewal.type === 'preconditionFailed') return done({ type: 'lockLost' });
-    // The put was applied, so the failure of the renewal must not be reported as "nothing applied".
-    done({ type: 'unknown', reason: `the lock was acquired, but could not be confirmed: ${renewal.detail}` });
-  });
+function toLockResult(first: AppliedWrite, renewal: RenewResult): Attempt {
+  if (renewal.type === 'applied') return first;
+  if (renewal.type === 'unknown') return renewal;
+  if (renewal.type === 'preconditionFailed') return { type: 'lockLost' };
+  // The put was applied, so the failure of the renewal must not be reported as "nothing applied".
+  return { type: 'unknown', reason: `the lock was acquired, but could not be confirmed: ${renewal.detail}` };
 }

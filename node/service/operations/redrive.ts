@@ -1,6 +1,6 @@
 /** Moves one dead-lettered job back to its queue. */
 import { originalJobKey } from '../../../core/protocol/model/queue.js';
-import type { Operation } from '../operation.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   toEvaluation,
   defaultOperationFields,
@@ -9,14 +9,12 @@ import {
   type AppliedWrite,
   type StoreFailure,
 } from '../store-operations.js';
-import { validationError } from '../write.js';
+import { notAppliedError } from '../json-fields.js';
 
-export interface RedriveCommand {
+export interface RedriveCommand extends IdempotentCommand {
   type: 'redrive';
   /** The job's key in the dead-letter queue. */
   key: Uint8Array;
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
 }
 
 /**
@@ -29,11 +27,7 @@ export type RedriveResult =
 function targetOf(key: Uint8Array): Uint8Array {
   const original = originalJobKey(key);
   if (original !== null) return original;
-  throw validationError(
-    'malformed-key',
-    null,
-    'key must be a key in a dead-letter queue, which is QUEUE~dead/',
-  );
+  throw notAppliedError('malformed-key', 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
 }
 
 export const redrive: Operation<RedriveCommand, RedriveResult> = {
@@ -51,11 +45,8 @@ export const redrive: Operation<RedriveCommand, RedriveResult> = {
 
   run({ key, idempotencyKey }, caller, context, done) {
     const operations = [{ ...defaultOperationFields, type: 'redrive', key } as const];
-    const operation = transactionOperation(
-      { conditions: [], operations, reads: [] },
-      idempotencyKey,
-      context.limits,
-    );
+    const transaction = { conditions: [], operations, reads: [] };
+    const operation = transactionOperation(transaction, idempotencyKey, context.limits);
     operation.headOnly = true;
     context.write(caller, operation, (outcome) => {
       const result = toEvaluation(outcome);

@@ -4,23 +4,23 @@ import type { Version } from '../../../core/protocol/model/operation.js';
 import { originalJobKey } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
-import type { Operation } from '../operation.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   defaultOperationFields,
   runTransaction,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
-import { checkExpiringKey, malformedQuery } from '../write.js';
+import { checkExpiringKey, malformedQuery, permissionsOfUpdate } from '../write.js';
 
-export interface ReleaseCommand {
+export interface ReleaseCommand extends IdempotentCommand {
   type: 'release';
   key: Uint8Array;
   /** The job's version, as returned when it was claimed. */
   version: Version;
   /**
-   * When the job is retried: after a number of milliseconds, after the claim's exponential `backoff`, or, with
-   * `cancel`, immediately and without counting this delivery as an attempt.
+   * When the job is retried: after a number of milliseconds, after the claim's exponential `backoff`, or,
+   * with `cancel`, immediately and without counting this delivery as an attempt.
    */
   retry: number | 'backoff' | 'cancel';
   /**
@@ -28,8 +28,6 @@ export interface ReleaseCommand {
    * which resets the stored count.
    */
   minAttempt?: number | undefined;
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
 }
 
 export type ReleaseResult =
@@ -45,18 +43,12 @@ export type ReleaseResult =
 const flag = Uint8Array.of(1);
 
 function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOperation {
-  if (retry === 'cancel') return { ...defaultOperationFields, type: 'release', key, value: flag };
-  // A 0.2.0 primary ignores the flag, and applies the fixed delay.
-  if (retry === 'backoff')
-    return {
-      ...defaultOperationFields,
-      type: 'defer',
-      key,
-      value: flag,
-      by: defaultRetryPolicy.retryAfterMs,
-      min: minAttempt ?? null,
-    };
-  return { ...defaultOperationFields, type: retry === 0 ? 'release' : 'defer', key, by: retry };
+  const operation = { ...defaultOperationFields, key };
+  if (retry === 'cancel') return { ...operation, type: 'release', value: flag };
+  if (retry !== 'backoff') return { ...operation, type: retry === 0 ? 'release' : 'defer', by: retry };
+  // A primary on release 0.2.0 ignores the flag, and applies the fixed delay.
+  const by = defaultRetryPolicy.retryAfterMs;
+  return { ...operation, type: 'defer', value: flag, by, min: minAttempt ?? null };
 }
 
 export const release: Operation<ReleaseCommand, ReleaseResult> = {
@@ -64,20 +56,15 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
 
   validate(command, where) {
     const { minAttempt, retry } = command;
+    const problem = `minAttempt requires release=backoff, and must be from 1 to ${maxAttemptsLimit}`;
     if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAttemptsLimit))
-      throw malformedQuery(
-        `minAttempt requires release=backoff, and must be from 1 to ${maxAttemptsLimit}`,
-        where,
-      );
+      throw malformedQuery(problem, where);
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
     if (operationOf(command).type === 'defer') checkExpiringKey(command.key, where);
   },
 
   // A move to the dead-letter queue was authorized with the claim, which needs the whole queue.
-  permissions: ({ key }) => [
-    { verb: 'write', keys: key },
-    { verb: 'read', keys: key },
-  ],
+  permissions: permissionsOfUpdate,
 
   run(command, caller, context, done) {
     const { key, version, idempotencyKey } = command;

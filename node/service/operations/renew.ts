@@ -1,6 +1,6 @@
 /** Extends the TTL of a key or the claim of a job. It changes neither the value nor the version. */
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import type { Operation } from '../operation.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   singleKeyTransaction,
   defaultOperationFields,
@@ -10,17 +10,15 @@ import {
   type StoreFailure,
 } from '../store-operations.js';
 import { matchesVersionList } from '../versions.js';
-import { checkExpiringKey, type Condition } from '../write.js';
+import { checkExpiringKey, permissionsOfUpdate, type Condition } from '../write.js';
 
-export interface RenewCommand {
+export interface RenewCommand extends IdempotentCommand {
   type: 'renew';
   key: Uint8Array;
   /** The version that the key must have; null for any. */
   version: Version | null;
   /** The minimum remaining time after the renewal. A longer TTL is not shortened. */
   ttlMs: number;
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
 }
 
 /**
@@ -34,21 +32,13 @@ export const renew: Operation<RenewCommand, RenewResult> = {
 
   validate: ({ key }, where) => checkExpiringKey(key, where),
 
-  permissions: ({ key }) => [
-    { verb: 'write', keys: key },
-    { verb: 'read', keys: key },
-  ],
+  permissions: permissionsOfUpdate,
 
   run(command, caller, context, done) {
     const { key, ttlMs, idempotencyKey } = command;
     const expire = { ...defaultOperationFields, type: 'expire', key, by: ttlMs } as const;
-    const operation = singleKeyTransaction(
-      key,
-      conditionOf(command),
-      [expire],
-      idempotencyKey,
-      context.limits,
-    );
+    const condition = conditionOf(command);
+    const operation = singleKeyTransaction(key, condition, [expire], idempotencyKey, context.limits);
     context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
   },
 };
@@ -63,9 +53,8 @@ function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResul
   const current = rows[0]?.version ?? null;
   if (outcome.type !== 'applied') {
     const failure = { type: 'preconditionFailed', current } as const;
-    return matchesVersionList(conditionOf(command), current)
-      ? { ...failure, cause: 'nothingToRenew' }
-      : failure;
+    const isMatch = matchesVersionList(conditionOf(command), current);
+    return isMatch ? { ...failure, cause: 'nothingToRenew' } : failure;
   }
   // A 0.2.0 primary reports no remaining TTL, and does not store the result for a value above 64 KiB.
   const [claimMs = -1, ttlMs = command.ttlMs] = numbers;

@@ -4,7 +4,6 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import { KvorumError } from '../../../core/errors.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import {
   transactionFormat,
@@ -14,9 +13,9 @@ import {
   type TransactionRow,
 } from '../../../core/protocol/model/transaction.js';
 import { hashTagOf } from '../../../core/ring/hash.js';
-import type { Operation } from '../operation.js';
-import { checkPut, checkQueueName, permissionsOfWrite, type Write } from '../write.js';
-import { malformedBody } from '../json-fields.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
+import { checkPut, checkQueueName, permissionsOfWrite, permissionsOfUpdate, type Write } from '../write.js';
+import { malformedBody, notAppliedError } from '../json-fields.js';
 import {
   defaultOperationFields,
   idempotencyConflict,
@@ -28,24 +27,17 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 import { operationsOfEnqueue, permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
-import {
-  checkIncrement,
-  operationsOfIncrement,
-  permissionsOfIncrement,
-  type IncrementFields,
-} from './increment.js';
+import { checkIncrement, operationsOfIncrement, type IncrementFields } from './increment.js';
 
 export type TransactionWrite = Write | IncrementFields | EnqueueFields;
 
-export interface TransactionCommand {
+export interface TransactionCommand extends IdempotentCommand {
   type: 'transaction';
   /** Conditions of the whole transaction, in addition to the conditions of its individual writes. */
   conditions: Transaction['conditions'];
   writes: readonly TransactionWrite[];
   /** Keys to return as they were before the writes. */
   reads: Uint8Array[];
-  /** The request's idempotency key; an empty string if it has none. */
-  idempotencyKey: string;
 }
 
 interface Output {
@@ -95,7 +87,7 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
 
 function permissionsOf(write: TransactionWrite): RequiredPermission[] {
   if (write.type === 'enqueue') return permissionsOfEnqueue(write);
-  return write.type === 'increment' ? permissionsOfIncrement(write) : permissionsOfWrite(write);
+  return write.type === 'increment' ? permissionsOfUpdate(write) : permissionsOfWrite(write);
 }
 
 function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
@@ -110,10 +102,8 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
   );
   const all = writes.flatMap((write) => operationsOf(write, wallMs));
   // Dependents are attached last, so that the transaction can write their owner at any position.
-  const operations = [
-    ...all.filter(({ type }) => type !== 'tie'),
-    ...all.filter(({ type }) => type === 'tie'),
-  ];
+  const ties = all.filter(({ type }) => type === 'tie');
+  const operations = [...all.filter(({ type }) => type !== 'tie'), ...ties];
   return { conditions: [...conditions, ...own], operations, reads };
 }
 
@@ -126,14 +116,10 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const [first] = keys;
   if (first === undefined) throw malformedBody('the body', 'a transaction must specify at least one key');
   const tag = hashTagOf(first);
-  if (
-    new Set(keys.map(toKeyString)).size > 1 &&
-    (tag === null || !keys.every((key) => hashTagOf(key) === tag))
-  )
-    throw new KvorumError(
-      'hash-tag-mismatch',
-      'Nothing was applied: all keys need the same {tag}, such as {order-7}:state and {order-7}:cart.',
-    );
+  const sharesTag = tag !== null && keys.every((key) => hashTagOf(key) === tag);
+  const problem = 'all keys need the same {tag}, such as {order-7}:state and {order-7}:cart';
+  if (!sharesTag && new Set(keys.map(toKeyString)).size > 1)
+    throw notAppliedError('hash-tag-mismatch', problem);
   // The key of an enqueue is a queue, and each one writes a new key.
   const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
   if (new Set(written).size < written.length) throw malformedBody('do', 'a key must not be written twice');
@@ -142,13 +128,11 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
 /** Throws if the transaction has too many parts for it, or its result, to be encoded. */
 function checkCounts(command: TransactionCommand): void {
   const { conditions, operations, reads } = translate(command, 0);
+  const enqueues = operations.filter(({ type }) => type === 'append');
   const counts = [
     [conditions.length, 'conditions, including those in do'],
     [operations.length, 'operations, where a write with ttl or owner counts twice'],
-    [
-      operations.filter(({ type }) => type === 'append').length + reads.length,
-      'enqueue operations and reads',
-    ],
+    [enqueues.length + reads.length, 'enqueue operations and reads'],
   ] as const;
   for (const [count, items] of counts)
     if (count > transactionItemsMax)

@@ -51,7 +51,7 @@ export class InitialListing {
    * For each listed key that was written after the watch's starting log position, the sequence number of the
    * listed version.
    */
-  private readonly newer = new Map<string, number>();
+  private readonly listedSeqs = new Map<string, number>();
   /** The remaining ranges, each with the prefix that all of its keys share. */
   private readonly ranges: { range: KeyRange; prefix: Uint8Array }[];
   private isPaused = true;
@@ -72,7 +72,7 @@ export class InitialListing {
 
   /** Returns true if the key was listed in the version of this change, or in a later one. */
   includes({ key, version }: Change): boolean {
-    return this.newer.size > 0 && version.seq <= (this.newer.get(toKeyString(key)) ?? -1);
+    return this.listedSeqs.size > 0 && version.seq <= (this.listedSeqs.get(toKeyString(key)) ?? -1);
   }
 
   resume(): void {
@@ -111,7 +111,7 @@ export class InitialListing {
 
   private record({ key, version }: RangeRow): void {
     const from = this.positions.get(partitionOf(key, this.scope.partitionCount))?.seq ?? 0;
-    if (version !== null && version.seq > from) this.newer.set(toKeyString(key), version.seq);
+    if (version !== null && version.seq > from) this.listedSeqs.set(toKeyString(key), version.seq);
   }
 
   private retry(): void {

@@ -7,9 +7,9 @@ import { KvorumError } from '../../../core/errors.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { hasHashTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import type { Clock, KvBackend, Timers } from '../../ports.js';
 import { parseCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import type { WatchTarget } from '../../cluster/watch/watch-index.js';
+import type { OperationContext } from '../operation.js';
 
 export interface WatchCommand {
   type: 'watch';
@@ -23,18 +23,18 @@ export interface WatchCommand {
   waitMs: number | null;
 }
 
-/** An authorized and validated watch, from which a `ChangeStream` or a `LongPollWatch` is created. */
-export interface WatchScope {
+/** A validated watch, with the partitions that it follows and the log positions at which it starts. */
+interface ResolvedWatch {
   command: WatchCommand;
   clusterId: string;
   partitionCount: number;
   /** The partitions of the watched keys, in ascending order. */
   partitions: readonly number[];
   since: PartitionLogPositions | null;
-  store: Pick<KvBackend, 'watch' | 'list'>;
-  clock: Clock;
-  timers: Timers;
 }
+
+/** An authorized watch and its dependencies, from which a `ChangeStream` or a `LongPollWatch` is created. */
+export type WatchScope = ResolvedWatch & Pick<OperationContext, 'store' | 'clock' | 'timers'>;
 
 /**
  * Maximum number of partitions that one watch can cover. A cursor for more would not fit into a URL or a
@@ -59,10 +59,7 @@ export function permissionsOfWatch({ watched }: WatchCommand): readonly Required
  *
  * @throws KvorumError if the command is invalid, or if the worker has no ring.
  */
-export function resolveWatch(
-  command: WatchCommand,
-  ring: RingRecord | null,
-): Omit<WatchScope, 'store' | 'clock' | 'timers'> {
+export function resolveWatch(command: WatchCommand, ring: RingRecord | null): ResolvedWatch {
   if (command.isInitial && command.waitMs !== null)
     throw invalidWatchError(
       'initial cannot be combined with wait; get a cursor with wait=0, then list the keys',
@@ -96,7 +93,7 @@ function partitionsOf({ watched }: WatchCommand, partitionCount: number): readon
   return [...partitions].sort((a, b) => a - b);
 }
 
-let all: readonly number[] = [];
+let cachedPartitions: readonly number[] = [];
 
 /**
  * Returns the numbers of all partitions. The array is cached, so that watches can share their log positions
@@ -107,6 +104,7 @@ function allPartitions(count: number): readonly number[] {
     throw invalidWatchError(
       `this cluster has too many partitions (${count}) to watch them all; watch single keys or a prefix with a {tag}`,
     );
-  if (all.length !== count) all = Array.from({ length: count }, (_, partition) => partition);
-  return all;
+  if (cachedPartitions.length !== count)
+    cachedPartitions = Array.from({ length: count }, (_, partition) => partition);
+  return cachedPartitions;
 }
