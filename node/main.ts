@@ -81,8 +81,9 @@ const handoverPollMs = 20;
  */
 const finalIterations = 20;
 /**
- * Factor by which the tick interval grows while the worker is idle. With the default settings, an idle worker
- * ticks twice per heartbeat. A message from the controller restores the normal interval.
+ * Factor by which the interval of the worker's periodic timer (the tick) grows while the worker is idle. With
+ * the default settings, an idle worker still ticks twice per heartbeat interval. A message from the
+ * controller restores the normal interval.
  */
 const idleTicks = 5;
 

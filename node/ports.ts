@@ -1,8 +1,10 @@
 /**
  * The interfaces (ports) through which a worker performs I/O. The real process and the simulator supply
- * different adapters; code above these ports accesses no clock, disk, socket or random source directly.
- * Asynchronous calls take a callback, which is called exactly once and, unless stated otherwise, never
- * synchronously.
+ * different implementations (adapters). Code that uses these ports never accesses a clock, disk, socket or
+ * random source directly.
+ *
+ * An asynchronous method takes a callback, and calls it exactly once. Unless stated otherwise, it never calls
+ * it synchronously.
  */
 import type { LogFields } from '../core/log-event.js';
 import type { RestoreCommand, RestoreState } from '../core/backup/restore-message.js';
@@ -88,8 +90,8 @@ export interface Table {
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
   /**
-   * Returns the newest idempotency record (the stored result of a write, used to recognize retries) that has
-   * the same scope as `recordId`.
+   * Looks up an idempotency record, which is the stored result of a write and is used to recognize retries.
+   * Returns the latest record whose ID has the same scope as `recordId`, or null if there is none.
    */
   getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
   /**
@@ -109,7 +111,10 @@ export interface Table {
    */
   checkpoint(done: (synced: AppliedPosition[]) => void): void;
 
-  /** Opens a consistent snapshot of one partition. Only a few may be open at a time. */
+  /**
+   * Opens a consistent snapshot of one partition, for copying it to another replica. `atSeq` is the sequence
+   * number of the last log entry that it includes. Only a few snapshots may be open at a time.
+   */
   openSnapshot(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void;
   /** Reads the next encoded rows of a snapshot, about `bytesMax` bytes. `last` is set on the final chunk. */
   readSnapshot(
@@ -129,8 +134,9 @@ export interface Table {
     done: (outcome: 'staged' | 'full' | 'malformed') => void,
   ): void;
   /**
-   * Durably replaces the partition's rows with the staged snapshot, and returns the log time of its latest
-   * entry. The log must already have switched to the snapshot.
+   * Durably replaces the partition's rows with the snapshot that {@link stage} has stored. The replication
+   * log must already have switched to that snapshot. `done` receives the time of the partition's replicated
+   * clock at the latest entry in the snapshot.
    */
   installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void;
   /** Deletes all data of a partition from the table, including staged snapshots. */
@@ -160,7 +166,7 @@ export interface Peers {
   connect(members: ReadonlyMap<WorkerId, Member>): void;
 }
 
-/** The connections from controllers. */
+/** Sends reports over the connections that controllers have opened to this worker. */
 export interface Controllers {
   send(controller: string, report: WorkerReport): void;
 }
@@ -181,9 +187,10 @@ export interface WorkerInbox {
  */
 export interface LocalReplicas {
   /**
-   * Executes a write if this worker is the primary of `partition` in `epoch` or a later one; otherwise the
-   * outcome is `notApplied` with reason `moved`. `done` is called exactly once, possibly much later, so the
-   * caller must enforce the deadline.
+   * Executes a write. This worker must be the primary of `partition`, in the replication epoch `epoch` or a
+   * later one; otherwise the outcome is `notApplied` with reason `moved`.
+   *
+   * `done` is called exactly once, but possibly much later, so the caller must enforce the request deadline.
    */
   write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void;
   /** Executes a read as primary, or as any replica if the operation allows it. */
@@ -216,13 +223,14 @@ export interface WatchRequest {
   /** The partitions that can contain the watched keys. */
   partitions: readonly number[];
   /**
-   * The log position of each partition after which the watch starts, or null to deliver only future changes.
+   * For each partition, the position of the last log entry that the client has already seen; the watch
+   * delivers the entries after it. Null delivers only future changes.
    */
   since: PartitionLogPositions | null;
   /**
-   * If true, the watch calls `WatchSink.live` without waiting for the primaries to confirm their leadership,
-   * which saves a round trip. The caller must then check {@link Watch.isConfirmed} before it tells a client
-   * that nothing has changed.
+   * Normally, a watch calls `WatchSink.live` only after the primaries have confirmed that they are still the
+   * leaders. If true, it does not wait for that, which saves a round trip. The caller must then check {@link
+   * Watch.isConfirmed} before it tells a client that nothing has changed.
    */
   confirmsLazily?: boolean;
 }
@@ -234,11 +242,15 @@ export interface WatchSink {
    */
   changes(changes: readonly Change[]): boolean;
   /**
-   * Called when the watch has caught up: all writes acknowledged before it started or resumed have been
-   * delivered. Returning false pauses the watch, which also stops its log positions from advancing.
+   * Called when the watch has caught up, which means that it has delivered every write that was acknowledged
+   * before it started or resumed. Returning false pauses the watch. The log positions of a paused watch do
+   * not advance.
    */
   live(): boolean;
-  /** Called when the changes after the watch's position are no longer available. The watch has ended. */
+  /**
+   * Called when the changes that the watch needs next have been removed from the log by compaction. The watch
+   * has ended.
+   */
   gone(): void;
   /** Called when this worker can no longer serve the watch. Another worker may be able to. */
   ended(): void;
@@ -276,8 +288,10 @@ export interface KvBackend {
 /** Restores a backup into new database files, while the worker keeps using its current ones. */
 export interface Restorer {
   /**
-   * Starts or continues the requested restore, and returns its progress. `wanted` is a `RestoreSpec` as
-   * JSON.
+   * Starts or continues restoring a backup, and returns the progress.
+   *
+   * @param wanted - The requested restore, as a `RestoreSpec` in JSON.
+   * @param order - The controller's command for this worker; null if it has sent none.
    */
   advance(wanted: string, order: RestoreCommand | null): RestoreState;
 }
@@ -285,7 +299,9 @@ export interface Restorer {
 /** Handles the controller's commands to write this worker's share of a full backup or of the log archive. */
 export interface BackupHandlers {
   handleCommand(controller: string, command: BackupCommand): void;
-  /** Handles a log archive command. */
+  /**
+   * Handles a controller's command for the log archive, which is the continuous backup of committed writes.
+   */
   handleLogCommand(controller: string, command: LogArchiveCommand): void;
   controllerDisconnected(controller: string): void;
 }
@@ -321,7 +337,10 @@ export interface WorkerOptions {
    * Persists the access policy received from the controller. Omitted if the cluster does not distribute one.
    */
   access?: PolicyStore;
-  /** Returns the kinds of configuration that are currently rejected. They are reported to controllers. */
+  /**
+   * Returns the kinds of configuration, such as the access policy or the TLS certificate, that this worker
+   * could not load. They are reported to controllers.
+   */
   rejectedConfiguration?: () => ConfigurationKind[];
   /**
    * How a primary keeps reads linearizable: with a read lease (`lease`, the default) or by confirming them

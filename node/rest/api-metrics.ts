@@ -15,7 +15,10 @@ import type { StoreFailure } from '../service/store-operations.js';
 
 type FailureReason = (typeof failureReasons)[number];
 
-/** Metric label by failure reason. Null marks a client error, which is not counted as a failure. */
+/**
+ * The metric label for each reason for which the store does not apply a request. Null marks a client error,
+ * which is not counted as a failure.
+ */
 const failureLabels: Record<NotAppliedReason, FailureReason | null> = {
   noQuorum: 'no_quorum',
   moving: 'moving',

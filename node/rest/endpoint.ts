@@ -23,7 +23,10 @@ export type RespondCallback = (response: HttpResponse) => void;
 
 /** Parses the requests of one route and formats their responses. */
 export interface Endpoint<Request extends ApiRequest = ApiRequest> {
-  /** True if `perform` passes the request to `KvService.execute`, which then authorizes and audits it. */
+  /**
+   * True if `perform` calls `KvService.execute`, which authorizes and audits the request. Otherwise the
+   * connection does both.
+   */
   readonly executesCommands?: boolean;
   /**
    * Maximum size of a request body, in bytes. Larger bodies are rejected, if possible before they are read.

@@ -23,7 +23,10 @@ export function parseJson(body: Uint8Array): unknown {
   }
 }
 
-/** Returns the path of the first string that is not valid UTF-8, such as `do[1].key`. */
+/**
+ * Locates invalid UTF-8 in a JSON body, for an error message. Returns the first affected field, such as
+ * `field do[1].key`, or `the body` if no field can be identified.
+ */
 function invalidFieldOf(bytes: Buffer): string {
   const find = (value: unknown, path: string, depth: number): string | null => {
     if (typeof value === 'string') return isUtf8(Buffer.from(value, 'latin1')) ? null : path;

@@ -36,8 +36,8 @@ interface Waiter extends WaitingClaim {
 type Dependencies = Pick<OperationContext, 'store' | 'clock' | 'timers'>;
 
 /**
- * Length of a waiter list at which requests of disconnected clients are first removed from it. They are
- * removed again whenever its length has doubled.
+ * Number of waiting requests for one queue above which those of disconnected clients are removed. The removal
+ * is repeated whenever the number has doubled.
  */
 const minSweepLength = 64;
 
@@ -61,7 +61,10 @@ export class ClaimWaiters {
 class WaitList implements WatchSink {
   private readonly waiters: Waiter[] = [];
   private watch: Watch | null = null;
-  /** Whether new jobs arrived while every waiting request already had a claim attempt in progress. */
+  /**
+   * True if new jobs arrived that no request could be woken for, because all were already trying to claim
+   * one.
+   */
   private hasUnclaimedJobs = false;
   private sweepAt = minSweepLength;
 
@@ -118,7 +121,10 @@ class WaitList implements WatchSink {
     for (const waiter of [...this.waiters]) this.attemptLast(waiter);
   }
 
-  /** Starts a claim attempt for the first `count` waiting requests that have none in progress. */
+  /**
+   * Tries to claim a job for each of the first `count` waiting requests. Requests that are already trying are
+   * skipped.
+   */
   private wake(count: number): void {
     let left = count;
     for (const waiter of [...this.waiters]) {
@@ -158,8 +164,8 @@ class WaitList implements WatchSink {
   }
 
   /**
-   * Makes a final claim attempt before the request times out. The absence of watch events does not prove that
-   * the queue is empty.
+   * Tries one last time to claim a job for a request whose wait ends. This is needed even if the watch has
+   * reported no new job, because that does not prove that the queue is empty.
    */
   private attemptLast(waiter: Waiter): void {
     waiter.isFinalAttempt = true;

@@ -41,8 +41,8 @@ export function validate<Output>(
 }
 
 /**
- * Returns the schema of an array with a maximum length. The length is checked first, because zod would
- * otherwise collect an issue for each of millions of invalid items.
+ * Returns the schema of an array that has at most `maxItems` items. The length is checked before the items,
+ * because zod would otherwise collect an error for each of possibly millions of invalid items.
  */
 export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: number) {
   return z.preprocess((input, context) => {

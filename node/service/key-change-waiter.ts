@@ -99,8 +99,8 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
   }
 
   /**
-   * Retries the request after the key has changed. If the client has disconnected, it is not retried, because
-   * it could acquire a lock that no client would release.
+   * Retries the request after the key has changed. The request of a disconnected client is completed instead,
+   * because a retry could acquire a lock that no client would release.
    */
   private wake(): void {
     this.hasChanged = true;
@@ -110,8 +110,8 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
   }
 
   /**
-   * Makes a final attempt before the request times out. The absence of watch events does not prove that the
-   * key is unchanged.
+   * Executes the request one last time when its wait ends. This is needed even if the watch has reported no
+   * change, because that does not prove that the key is unchanged.
    */
   private attemptLast(): void {
     this.isFinalAttempt = true;

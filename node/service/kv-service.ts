@@ -174,8 +174,8 @@ export class KvService {
   }
 
   /**
-   * Creates an import for a caller that has already been authenticated and rate-limited. Each row is
-   * authorized, audited, traced and measured separately.
+   * Creates the importer for one uploaded file. The caller must already be authenticated, and the request
+   * charged to its rate limit. The importer authorizes, audits, traces and measures each row separately.
    */
   createImport(caller: Caller, settings: ImportSettings): FileImporter {
     const { store, clock, limits } = this.options;

@@ -1,12 +1,13 @@
 /**
  * Lists keys together with their expiry.
  *
- * A key's expiry is stored in an internal row (`core/protocol/model/expiry.ts`), so one listing cannot return both.
- * Each pair is made consistent in up to three steps:
+ * A key's expiry is stored in a separate internal row, its expiry record (`core/protocol/model/expiry.ts`).
+ * Keys and expiry records are therefore listed one after the other, and a key can change in between. They are
+ * matched up as follows:
  *
- * 1. An internal row names the version that it applies to. If that is the listed version, the two match.
- * 2. Otherwise the key was permanent only if it still has the listed version after the internal rows were read.
- * 3. A key that has changed is read again with its internal row, in one transaction.
+ * - An expiry record contains the key version that it applies to. If that is the listed version, it is used.
+ * - A key without a matching record is listed again. If its version is unchanged, it has no expiry.
+ * - Otherwise, the key and its expiry record are read again together, in one transaction.
  */
 import { Buffer } from 'node:buffer';
 import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
@@ -157,9 +158,10 @@ export async function readJobDelays(
 }
 
 /**
- * Reads the expiry records that belong to the listed key versions. The result is keyed by `versionedName`.
+ * Reads the expiry records that apply to the keys of `rows` in their listed versions. The returned map is
+ * indexed by `versionedName`, which combines a key and its version.
  *
- * @param internalKey - Maps a key to the internal key that stores its expiry record.
+ * @param internalKey - Maps a key to the internal key under which its record is stored.
  */
 async function readExpiryRecords(
   store: PageReader,
@@ -186,7 +188,10 @@ async function readExpiryRecords(
   return expiries;
 }
 
-/** Returns the rows whose keys cannot be confirmed to still have the listed version. */
+/**
+ * Lists the keys of `rows` again, and returns the rows whose key was not found with the same version. Those
+ * keys may have changed since they were first listed.
+ */
 async function findChanged(store: PageReader, query: RangeQuery, rows: RangeRow[]): Promise<RangeRow[]> {
   const span = spanOf(rows);
   if (span === null) return [];

@@ -1,9 +1,13 @@
 /**
- * Makes a write that changed nothing safe to retry within a batch or an import.
+ * Makes it safe to retry a batch or an import in which a write changed nothing (a no-op write).
  *
- * The primary stores an idempotency record only for a write that is applied. If a request deletes an absent key
- * and then writes it, its retry would apply the deletion and skip the write. An empty log entry with the same
- * idempotency key prevents that: the retried write is then rejected as a conflict, and the entry is found again.
+ * The primary stores an idempotency record, which lets it recognize a retry, only for a write that is
+ * applied. Suppose that a batch deletes an absent key and then puts it. On a retry, the delete has no record
+ * and is applied, while the put has one and is skipped, so the key is lost.
+ *
+ * To prevent this, a log entry that changes no data (a marker) is written under the idempotency key of the
+ * no-op write. The primary then rejects a retry of that write as a reuse of the idempotency key, and the
+ * original result is recovered from the marker.
  */
 import { defaultLimits } from '../../core/limits.js';
 import { logClockKey } from '../../core/protocol/model/expiry.js';
@@ -28,10 +32,12 @@ const noOps: readonly WriteResult[] = [
 ];
 
 /**
- * Records the result of a write that changed nothing, or recovers that result for a retry.
+ * Stores the result of a write that changed nothing, under the write's idempotency key. If the write was
+ * instead rejected because that idempotency key is in use, looks up the result that an earlier try has
+ * stored. Other results are passed through.
  *
- * @param result - The result of the latest attempt.
- * @param done - Receives the result to report.
+ * @param result - The result that the store has just returned for the write.
+ * @param done - Receives the result to report to the client.
  */
 export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>(
   store: Pick<KvBackend, 'write'>,
@@ -56,8 +62,9 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
 }
 
 /**
- * Builds a transaction that changes no data but stores an idempotency record. It expires an internal key that
- * never exists; `checkpointClock` is not used because a primary on release 0.2.0 does not support it.
+ * Builds the marker for a result: a transaction that changes no data, but makes the primary store an
+ * idempotency record. The transaction expires an internal key that never exists. `checkpointClock` is not
+ * used instead, because a primary on release 0.2.0 does not support it.
  */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;

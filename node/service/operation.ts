@@ -32,7 +32,10 @@ export interface Caller {
   readonly bodyBytes: number;
   /** True once the client has disconnected. */
   readonly isGone: boolean;
-  /** The request that was last authorized. Initially null; only the service sets it. */
+  /**
+   * The parsed request that most recently passed authorization, so that it is not checked twice. Initially
+   * null; only `KvService` sets it.
+   */
   authorized: HasTypeField | null;
   /** Registers a callback that ends a waiting request if the client loses its permissions. */
   onRevoked(end: () => void): void;
@@ -45,7 +48,10 @@ export interface OperationContext {
   readonly limits: Limits;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Returns whether an authorized caller also has a permission that its command does not require. */
+  /**
+   * Returns whether the caller has `permission`. Use it for optional parts of a result, which the permissions
+   * of the command itself do not cover.
+   */
   permits(caller: Caller, permission: RequiredPermission): boolean;
   readonly claimWaiters: ClaimWaiters;
   /** Submits a write to the store as part of the caller's trace. */

@@ -39,11 +39,18 @@ export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
 export interface PreconditionFailed {
   type: 'preconditionFailed';
   /**
-   * The key's current version. Null if the key is absent, or if the write failed because its owner key is
-   * missing (`noOwner`).
+   * The key's current version, or null if the key is absent. It is also null if `cause` is `noOwner`, because
+   * the client may have no permission to read the key.
    */
   current: Version | null;
-  /** The implicit precondition that failed. Omitted if the request's explicit condition failed. */
+  /**
+   * Set if the write failed for another reason than its explicit condition:
+   *
+   * - `noOwner`: the owner key (the key with which this one is to be deleted) does not exist or cannot be an
+   *   owner.
+   * - `nothingToKeep`: the write preserves the current expiry, but the key does not exist.
+   * - `nothingToRenew`: the key has no TTL or job claim to renew.
+   */
   cause?: 'noOwner' | 'nothingToKeep' | 'nothingToRenew';
 }
 
@@ -93,7 +100,10 @@ export function singleKeyTransaction(
   return operation;
 }
 
-/** Returns the transaction operations of a put. */
+/**
+ * Returns the steps that perform a put within a transaction: the write itself, and then any expiry or job
+ * delay.
+ */
 export function operationsOfPut(put: Put, wallMs = 0): TransactionOperation[] {
   const { key, value, contentType, expiry, notBeforeMs } = put;
   const write: TransactionOperation = { ...defaultOperationFields, type: 'put', key, contentType, value };
@@ -148,7 +158,9 @@ export function remainingTtlTransaction(key: Uint8Array, reads: Uint8Array[]): T
   return { conditions: [], operations: [{ ...defaultOperationFields, type: 'left', key }], reads };
 }
 
-/** Returns whether a 0.2.0 primary would evaluate a transaction incorrectly. */
+/**
+ * Returns whether a transaction uses a feature that a primary on release 0.2.0 would evaluate incorrectly.
+ */
 function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
   if (conditions.some(({ version, exists }) => version !== null && !exists)) return true;
   const appends = operations.filter(({ type }) => type === 'append');
@@ -206,8 +218,8 @@ export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
 export type Evaluation = CommittedTransaction | TransactionFailure;
 
 /**
- * The failure that is reported if a transaction returns an outcome that should be impossible for the
- * operation.
+ * The failure to report if the result of a transaction lacks data that the operation always produces, such as
+ * the key of an enqueued job.
  */
 export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the primary returned no result' };
 
@@ -215,9 +227,10 @@ export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the pr
 export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempotency key was used before');
 
 /**
- * The causes of a transaction rejection for which the current rows are returned to the client. They arise
- * only from conditions and increments, which both require read permission. A primary on release 0.2.0 also
- * attaches rows to other rejections, and those rows must be dropped.
+ * The causes of a rejected transaction for which the client receives the current rows of its keys. These
+ * causes arise only from conditions and increments, which both require read permission.
+ *
+ * A primary on release 0.2.0 also attaches rows to other rejections. Those rows must be dropped.
  */
 const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 

@@ -120,7 +120,10 @@ const putShape = {
   owner: keyField.describe('Another key with the same {tag}. This key expires together with it.').optional(),
 };
 
-/** The rules of {@link checkPut} that JSON Schema can express. */
+/**
+ * The validation rules of {@link checkPut} in JSON Schema, as far as it can express them. They only appear in
+ * the OpenAPI specification.
+ */
 const putRules = [
   {
     if: { required: ['owner'] },
@@ -192,7 +195,10 @@ export function toValue(row: Parsed<typeof valueShape>, where: string, { maxValu
   throw notAppliedError('value-too-large', `${where}: ${problem}`);
 }
 
-/** Returns the condition of a validated row. */
+/**
+ * Converts the `ifMatch`, `ifNoneMatch` or `ifAbsent` field of a validated JSON row to the condition of a
+ * write.
+ */
 export function toCondition(row: Parsed<typeof conditionalShape>): Condition {
   if (row.ifMatch !== undefined) return { type: 'ifMatch', versions: row.ifMatch };
   if (row.ifNoneMatch !== undefined) return { type: 'ifNoneMatch', versions: row.ifNoneMatch };

@@ -23,7 +23,10 @@ export type Expiry =
   | { type: 'ttl'; ttlMs: number }
   /** The key expires at a wall-clock time, in Unix milliseconds. Used by imports and restores. */
   | { type: 'at'; wallMs: number }
-  /** The key keeps its current expiry time or owner key. The write fails if the key is absent. */
+  /**
+   * The write does not change when the key expires, whether by a TTL or with an owner key. It fails if the
+   * key is absent.
+   */
   | { type: 'keep' }
   /**
    * The key expires together with `owner`, another key with the same hash tag. The write fails if `owner` is

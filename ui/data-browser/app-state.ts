@@ -62,7 +62,10 @@ function canNavigate({ key }: Route): boolean {
   return stays || confirmDiscard();
 }
 
-/** Filters the list as the user types a prefix. A key with unsaved changes stays open. */
+/**
+ * Shows the keys with `prefix`, as the user types it. The selected key is closed, unless it has unsaved
+ * changes.
+ */
 export function filterByPrefix(prefix: string): void {
   const isHeld = hasUnsavedChanges.peek() && !isCreating.peek();
   replaceRoute(formatRoute({ prefix, key: isHeld ? routeKey.peek() : null }));

@@ -37,7 +37,10 @@ export function App() {
   );
 }
 
-/** Moves focus without following the link, because the URL fragment holds the route. */
+/**
+ * Handles the "Skip to the keys" link by focusing the prefix field. The link is not followed, because that
+ * would overwrite the route in the URL fragment.
+ */
 function skipToKeys(event: Event): void {
   event.preventDefault();
   document.getElementById('prefix')?.focus();

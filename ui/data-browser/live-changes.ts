@@ -11,7 +11,7 @@ import { client, handleError } from './session.js';
 
 export type LiveState = 'connecting' | 'live' | 'busy' | 'lost';
 
-/** A prefix, a key outside of it, or both. */
+/** The keys to watch: the listed prefix, the selected key if that prefix does not cover it, or both. */
 export interface Watched {
   prefix: string | undefined;
   key: string | undefined;
@@ -19,7 +19,7 @@ export interface Watched {
 
 export interface LiveOptions {
   onStateChange: (state: LiveState) => void;
-  /** Receives the key, or null if any key may have changed. */
+  /** Called with a key that has changed, or with null if any of the watched keys may have changed. */
   changed: (key: string | null) => void;
 }
 

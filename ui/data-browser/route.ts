@@ -1,4 +1,7 @@
-/** Encodes the data browser's route in the URL fragment, so that deep links, Back and reload work. */
+/**
+ * Encodes the data browser's route (the listed prefix and the selected key) in the URL fragment, so that deep
+ * links, the Back button and reloading work.
+ */
 
 export interface Route {
   /** Prefix of the listed keys. */

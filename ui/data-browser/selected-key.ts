@@ -72,7 +72,8 @@ export class SelectedKey {
   }
 
   /**
-   * Loads and displays the current value. While `hasPendingChange`, a newer version only sets `isOutdated`.
+   * Loads and displays the current value. While the user is editing or deleting the key, a newer version is
+   * not displayed and only sets `isOutdated`.
    */
   async read(): Promise<void> {
     const startedAt = performance.now();
@@ -93,7 +94,10 @@ export class SelectedKey {
     if (!this.isWriting.peek()) this.timer.schedule(() => this.read());
   }
 
-  /** Whether a change is pending. It must apply to the version that the user saw, so that version is kept. */
+  /**
+   * Whether the user is editing or deleting the key, or resolving a conflict. The change must apply to the
+   * version that the user saw, so the displayed version must not be replaced.
+   */
   private get hasPendingChange(): boolean {
     const isHeld = this.isEditing.peek() || this.isConfirmingDelete.peek() || this.isWriting.peek();
     return isHeld || this.conflict.peek() !== null;

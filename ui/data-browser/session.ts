@@ -11,7 +11,7 @@ import {
 
 const linksRetryMs = 2_000;
 const token = signal('');
-/** Null until the cluster has accepted the token. */
+/** The signed-in user and their access rules; null until the cluster has accepted the token. */
 export const identity = signal<Identity | null>(null);
 /** The reason for showing the token form; null if it is hidden. */
 export const signInReason = signal<string | null>(null);

@@ -20,7 +20,7 @@ const maxHexBytes = 4_096;
 
 interface ValueViewProps {
   stored: StoredValue;
-  /** Basis of the file name for downloads. */
+  /** The key, from which the file name of a download is derived. */
   name: string;
 }
 

@@ -26,7 +26,7 @@ export const heartbeatAges = snapshotField('ages');
 export const activeOperations = snapshotField('works');
 export const latency = snapshotField('latency');
 export const events = snapshotField('events');
-/** The controller's wall clock. */
+/** The time of the latest cluster snapshot on the controller's wall clock, in Unix milliseconds. */
 export const snapshotTime = snapshotField('at');
 const partitionTexts = snapshotField('partitions');
 export const partitions = computed(() => partitionTexts.value.map(parsePartition));

@@ -18,7 +18,10 @@ const glyphs: Record<ClusterHealth, string> = {
 };
 
 const isLost = computed(() => connection.state.value === 'lost');
-/** Label of the cluster condition. In the past tense while disconnected, because it may be stale. */
+/**
+ * The label of the cluster's health. While disconnected, it is prefixed with "Last known", because it may be
+ * outdated.
+ */
 const conditionText = computed(() => {
   if (!hasSnapshot.value) return 'Connecting';
   const label = healthLabels[clusterSummary.value.condition];
@@ -26,7 +29,10 @@ const conditionText = computed(() => {
 });
 export const documentTitle = computed(() => (isLost.value ? 'Disconnected' : conditionText.value));
 
-/** Separate signal so that screen readers announce condition changes, not every numeric update. */
+/**
+ * The cluster's health. It is a separate signal, so that screen readers announce only its changes and not
+ * every update of the summary.
+ */
 const condition = computed(() => (hasSnapshot.value ? clusterSummary.value.condition : null));
 const announcement = computed(() =>
   condition.value === null ? '' : `${healthLabels[condition.value]}: ${clusterSummary.peek().message}`,

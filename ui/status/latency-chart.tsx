@@ -1,6 +1,6 @@
 /**
- * Chart of recent write quorum latency (p50 and p99), with failover markers, write counts and failed
- * requests. Time series use one time slot as their x unit, and the browser scales them to the available
+ * Chart of recent write latency (p50 and p99), with failover markers, write counts and failed requests. The x
+ * unit is one time slot (the interval of one data point), and the browser scales the chart to the available
  * width.
  */
 import { computed } from '@preact/signals';
@@ -16,10 +16,16 @@ const bottom = 132;
 const strip = { top: 146, bottom: 172 };
 const minuteStep = 2;
 const markedReasons = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
-/** Number of most recent completed slots from which the summary figures are computed. */
+/**
+ * Number of completed time slots, counted back from the latest, over which the p50, p99 and write rate in the
+ * chart's header are computed.
+ */
 const figureSlots = 3;
 
-/** Index of the current time slot, at the right edge. */
+/**
+ * Index of the current time slot, which is drawn at the right edge. A time slot is the interval over which
+ * latencies are aggregated into one data point.
+ */
 const current = computed(() => Math.floor(snapshotTime.value / latency.value.slotMs));
 const first = computed(() => current.value + 1 - latency.value.slotsMax);
 const minutes = computed(() => Math.round((latency.value.slotMs * latency.value.slotsMax) / 60_000));
@@ -131,13 +137,19 @@ function Curves() {
   );
 }
 
-/** Returns the points of a curve. An isolated slot is drawn as a dash, because a point would be invisible. */
+/**
+ * Returns the points of a latency curve over consecutive time slots. A single slot is drawn as a short dash,
+ * because one point would be invisible.
+ */
 function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
   const shifts = run.length === 1 ? [0.1, 0.9] : [0.5];
   return run.flatMap((slot) => shifts.map((shift) => `${xOf(slot) + shift} ${toY(valueOf(slot))}`));
 }
 
-/** Returns the path of the vertical bars in the lower strip, each spanning two request counts. */
+/**
+ * Returns the SVG path of the bar chart of request counts below the latency curves. The bar of each time slot
+ * extends from the count `from` to the count `to`.
+ */
 function barsOf(slots: readonly LatencySlot[], max: number, from: ValueOf, to: ValueOf): string {
   const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / max;
   return slots

@@ -10,7 +10,10 @@ export interface LatencyScale {
 const lowest = -2;
 const highest = 5;
 
-/** Returns a scale of at least one decade that covers the data, clamped to `lowest` and `highest`. */
+/**
+ * Returns a logarithmic axis that covers the latencies in `slots`. It spans at least a factor of ten, and
+ * stays within the exponents `lowest` and `highest`.
+ */
 export function latencyScale(slots: readonly LatencySlot[]): LatencyScale {
   const values = slots.flatMap(({ p50, p99 }) => [p50, p99]).filter((value) => value !== null && value > 0);
   if (values.length === 0) return { low: -1, high: 2 };
@@ -30,7 +33,10 @@ export function tickLabel(power: number): string {
   return power >= 3 ? `${10 ** (power - 3)} s` : `${10 ** power} ms`;
 }
 
-/** Groups slots with latency data into consecutive runs. */
+/**
+ * Splits the time slots that have latency data into groups of consecutive slots. Each group is drawn as one
+ * line.
+ */
 export function contiguousRanges(slots: readonly LatencySlot[]): LatencySlot[][] {
   const found: LatencySlot[][] = [];
   for (const slot of slots) {

@@ -4,7 +4,9 @@
  */
 
 export const center = 200;
-/** Size of the gap at the top, as a fraction of the circle. */
+/**
+ * Size of the gap at the top of the ring diagram, which holds the worker labels, as a fraction of the circle.
+ */
 export const gap = 0.03;
 /** Maximum number of distinguishable segments. Beyond it, several partitions share a segment. */
 export const segmentsMax = 512;

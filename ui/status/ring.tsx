@@ -45,11 +45,16 @@ const shapes: Record<PartitionState, [inner: number, outer: number]> = {
 
 const backgroundPath = band(segmentStartAngle(0, 1), segmentStartAngle(1, 1), bandInner, bandOuter);
 
-/** Maximum number of distinguishable lanes. With more workers, only the selected worker gets a lane. */
+/**
+ * Maximum number of lanes (the concentric circles, one per worker) that can be told apart. With more workers,
+ * only the selected worker gets a lane.
+ */
 const lanesMax = 12;
 const segments = computed(() => groupIntoSegments(partitions.value));
 const states = computed(() => segments.value.map(mostSevereState));
-/** Number of partitions per segment. */
+/**
+ * Number of partitions that one segment of the ring diagram represents. It exceeds 1 only in large clusters.
+ */
 const partitionsPerSegment = computed(() => segments.value[0]?.length ?? 1);
 
 export function Ring() {
@@ -129,7 +134,7 @@ function Lanes() {
 interface LaneProps {
   id: string;
   state: WorkerState;
-  /** Index by which partition snapshots refer to this worker. */
+  /** The worker's index in the cluster snapshot. Partitions refer to their replicas by this index. */
   worker: number;
   position: number;
   lanes: number;
@@ -239,7 +244,7 @@ function mostSevereState(segment: readonly PartitionSnapshot[]): PartitionState 
   return partitionStates[Math.max(0, ...ranks)] ?? 'full';
 }
 
-/** Returns one path for all segments in state `wanted`. */
+/** Returns the SVG path of all segments of the outer band whose partitions are in the state `wanted`. */
 function bandPath(wanted: PartitionState): string {
   const { length } = states.value;
   // With many segments, widen unhealthy ones so that they stand out.
@@ -250,7 +255,10 @@ function bandPath(wanted: PartitionState): string {
   return states.value.map((state, index) => (state === wanted ? sector(index) : '')).join('');
 }
 
-/** Returns arcs over the segments that contain a matching partition, inset by `space` at both ends. */
+/**
+ * Returns the SVG path of arcs at `radius` over the segments that contain a partition for which `predicate`
+ * is true. Each arc is shortened at both ends by `space`, a fraction of a segment.
+ */
 function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radius: number, space = 0.08) {
   const { length } = segments.value;
   return consecutiveRuns(length, (index) => segments.value[index]?.some(predicate) === true)
@@ -260,7 +268,10 @@ function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radiu
     .join('');
 }
 
-/** Returns the radius and spacing of lane `position` out of `lanes`. Lane 0 is the outermost. */
+/**
+ * Returns the radius of a worker's lane, and the distance between lanes (`pitch`). `lanes` is the number of
+ * lanes, and `position` 0 is the outermost.
+ */
 function laneAt(position: number, lanes: number): { radius: number; pitch: number } {
   const pitch = Math.min(laneMax, (lanesOuter - lanesInner) / lanes);
   return { radius: lanesOuter - pitch * (position + 0.5), pitch };

@@ -152,7 +152,10 @@ function Cell({ name, modifier = '', children }: CellProps) {
   );
 }
 
-/** Heartbeat age cell. A separate component because it updates more often than the rest of the row. */
+/**
+ * The table cell with the time since a worker's last heartbeat. It is a separate component, because it
+ * updates more often than the rest of the row.
+ */
 function HeartbeatCell({ index }: { index: number }) {
   const age = heartbeatAges.value[index] ?? null;
   const isLate = age !== null && age > clusterSummary.value.heartbeatTimeoutMs;

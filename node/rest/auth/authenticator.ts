@@ -40,8 +40,8 @@ const maxCachedClients = 10_000;
 const maxCachedFailures = 1_000;
 const secondMs = 1_000;
 /**
- * Delay after an eviction from the full client cache until open requests are reauthorized, in milliseconds.
- * The token expiry of an evicted client is no longer tracked, so this check replaces it.
+ * Delay in milliseconds between clearing the full client cache and reauthorizing all open requests. The cache
+ * is what tracks token expiry, so without this check a request of a removed client could outlive its token.
  */
 const recheckMs = 10_000;
 
@@ -131,10 +131,11 @@ export class Authenticator {
   }
 
   /**
-   * Starts verifying the signature of a token. The promise never rejects, because a request may not await it:
-   * a failure is stored, and thrown by the next call of {@link identify} with that token.
+   * Starts verifying the signature of a token. The returned promise never rejects, because it is not always
+   * awaited. Instead, a failure is stored, and the next call of {@link identify} with that token throws it.
    *
-   * @throws `KvorumError` if the token is invalid regardless of its signature, or too many tokens are new.
+   * @throws `KvorumError` if the token is invalid regardless of its signature, or if too many tokens are
+   *   being verified.
    */
   private startVerification(hash: string, token: string, address: string): Promise<void> {
     const inFlight = this.verifications.get(hash);
@@ -262,7 +263,10 @@ export function unauthenticatedSubject(authorization: string | null): string {
   return token === '' ? 'anonymous' : tokenName(hashToken(token));
 }
 
-/** Names a token by a hash prefix that is long enough to find it in the policy. */
+/**
+ * Returns the name of a token for messages and audit records. It contains a prefix of the token's hash that
+ * is long enough to find the token in the access policy.
+ */
 function tokenName(hash: string): string {
   return `the token with the hash ${hash.slice(0, 8)}…`;
 }

@@ -21,7 +21,10 @@ export const anonymousIdentity: ClientIdentity = {
   rules: [{ keys: ['*'], verbs: accessVerbs }],
 };
 
-/** An authenticated client. */
+/**
+ * A client whose credential was accepted, with the permissions and rate limits that the access policy gives
+ * it.
+ */
 export interface AuthenticatedClient extends ClientIdentity {
   permissions: Permissions;
   /** Generation of the access policy from which this client's permissions were derived. */

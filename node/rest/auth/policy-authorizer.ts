@@ -166,8 +166,8 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   }
 
   /**
-   * Authenticates a request. If it has a token, the token is used even on a loopback connection that needs
-   * none, so that users can test the token's permissions.
+   * Authenticates a request. A loopback connection may need no token, but a token that is sent anyway is
+   * still used, so that users can test its permissions.
    */
   private authenticate(auth: AuthContext): AuthenticatedClient {
     const { authorization, isLocal, address, authCache = { authorization: null, client: null } } = auth;

@@ -75,7 +75,10 @@ export class ClientRateLimiter {
     this.bytes.take(bytes);
   }
 
-  /** Recomputes this worker's share of the limits at most once per second. Returns the current time. */
+  /**
+   * Adjusts this worker's share of the client's rate limits to the current number of workers, at most once
+   * per second. Returns the current time.
+   */
   private updateShare(): number {
     const now = this.now();
     if (now - this.sharedAt >= msPerSecond) {

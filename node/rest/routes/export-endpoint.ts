@@ -59,7 +59,11 @@ class ExportStream implements ResponseBodySource {
   private failingSince = Infinity;
   private isWritable = true;
 
-  /** @param page - The page to write next; null until it has been read. */
+  /**
+   * Creates the body of a streamed export.
+   *
+   * @param page - The page of keys to write next; null while it is being read.
+   */
   constructor(
     private readonly clock: Clock,
     private page: ExportPage | null,

@@ -14,7 +14,11 @@ export class ImportEvictedError extends Error {}
 export class ImportLimiter {
   private readonly slots = new Set<ImportSlot>();
 
-  /** @param now - Returns the monotonic time, in milliseconds. */
+  /**
+   * Creates a limiter with no running imports.
+   *
+   * @param now - Returns the monotonic time, in milliseconds.
+   */
   constructor(private readonly now: () => number = () => performance.now()) {}
 
   /**
@@ -47,7 +51,11 @@ class ImportSlot {
   private wake: (error: ImportEvictedError) => void = () => undefined;
   private isEvicted = false;
 
-  /** @param release - Frees this import's place in the concurrency limit. */
+  /**
+   * Tracks the upload rate of one running import.
+   *
+   * @param release - Removes this import from the count of concurrent imports.
+   */
   constructor(
     private readonly now: () => number,
     readonly release: () => void,

@@ -61,8 +61,8 @@ export function addImportRoute(app: Express, { service, authorizer }: ImportServ
 }
 
 /**
- * Turns `auth` into a `Caller` by adding fields to it. It is not copied, because the authorizer stores the
- * authenticated client in that object.
+ * Turns the authentication context `auth` into a `Caller` by adding the missing fields to it. A copy would
+ * not work, because the authorizer stores the authenticated client in the original object.
  */
 function toCaller(auth: AuthContext, request: Request): Caller {
   const traceparent = request.get('traceparent') ?? null;

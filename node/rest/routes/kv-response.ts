@@ -27,7 +27,10 @@ export const errorCodes: Record<NotAppliedReason, ErrorCode> = {
   idempotencyConflict: 'idempotency-key-reused',
 };
 
-/** Error messages for implicit preconditions that failed, such as a missing owner key, by cause. */
+/**
+ * The error message for each requirement that a write can have without a conditional header, such as that its
+ * owner key exists.
+ */
 export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
   noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',
   nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
@@ -94,7 +97,11 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
   }
 }
 
-/** Returns the response to an applied write of one key. The JSON is assembled by hand for speed. */
+/**
+ * Returns the response to a successful write of one key. The JSON is assembled by hand for speed.
+ *
+ * @param encodedKey - The key as it appears in the URL path, if known. It is reused if it needs no escaping.
+ */
 export function appliedWriteResponse(key: Uint8Array, result: AppliedWrite, encodedKey = ''): HttpResponse {
   const keyJson = plainKey.test(encodedKey) ? `"${encodedKey}"` : toAsciiJson(decodeKey(key));
   const { version, partition, acks, expiresInMs, claimExpiresInMs } = result;

@@ -183,7 +183,10 @@ export class StatusThrottle {
 
   constructor(private readonly now: () => number) {}
 
-  /** Runs or queues `run`. Returns false if the queue is full. */
+  /**
+   * Runs the request handler `run`, immediately or after earlier requests. Returns false without running it
+   * if too many requests are waiting.
+   */
   take(run: () => void): boolean {
     if (this.waiting.length >= waitingMax) return false;
     this.waiting.push(run);

@@ -195,8 +195,9 @@ function formatServerSentEvent(name: string, data: object, id = ''): string {
 }
 
 /**
- * Returns the serialized event for a change, cached across watchers. `hasMore` indicates that more changes of
- * the same transaction follow.
+ * Returns the server-sent event for a change. It is serialized only once for all clients that watch the key.
+ *
+ * @param hasMore - Whether more changes of the same transaction follow.
  */
 function changeEvent(change: Change, hasValue: boolean, hasMore: boolean): Buffer {
   const more = hasMore ? { more: true } : null;

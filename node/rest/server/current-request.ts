@@ -51,7 +51,9 @@ export class CurrentRequest implements AuthContext, Caller {
   private apiRequest: ApiRequest | null = null;
   /** Pending verification of a new token, which must finish before the request is executed. */
   private verification: Promise<void> | null = null;
-  /** Whether the request was passed to `KvService.execute`, which then writes its audit record. */
+  /**
+   * True if `KvService.execute` handles the request. It writes the audit record, so {@link record} must not.
+   */
   private isExecuted = false;
   /** Completes a pending long poll immediately. Null if the request is not waiting. */
   endWaiting: (() => void) | null = null;
@@ -163,7 +165,7 @@ export class CurrentRequest implements AuthContext, Caller {
     }
   }
 
-  /** Resumes a request after its token verification has finished. */
+  /** Authorizes and executes a request that had to wait until the signature of its token was verified. */
   private performVerified(
     route: ServedRoute,
     apiRequest: ApiRequest,

@@ -31,7 +31,11 @@ function chunkOf(bytes: Uint8Array): Buffer {
 export class ResponseStream implements ResponseBodySink {
   private isOpen = true;
 
-  /** @param ended - Called when the stream ends normally. */
+  /**
+   * Registers the stream with the {@link StreamLimiter}.
+   *
+   * @param ended - Called when the response has ended normally.
+   */
   constructor(
     private readonly socket: Socket,
     private readonly source: ResponseBodySource,

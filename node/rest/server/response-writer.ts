@@ -27,8 +27,9 @@ export class ResponseWriter {
   private readonly keepAliveField: string;
 
   /**
-   * The keep-alive timeout advertised to clients is shorter than the real one, `idleMs`, so that they do not
-   * send a request while the server closes the connection.
+   * Creates a writer for connections that the server closes after `idleMs` without a request. Responses
+   * advertise a shorter keep-alive timeout, so that clients do not send a request just as the server closes
+   * the connection.
    */
   constructor(
     private readonly clock: Clock,
@@ -94,8 +95,8 @@ export class ResponseBacklog {
   /**
    * Returns `response`, or an error response instead if too much response data is already buffered.
    *
-   * @param request - The request that was executed. Job claims, transactions and batches can both write and
-   *   have a large response, so their error must not state that nothing was applied.
+   * @param request - The request that was executed. If it may have written data, as a job claim, transaction
+   *   or batch can, the error reports an unknown outcome instead of stating that nothing was applied.
    */
   admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
     const bodyBytes = response.body.length;
@@ -105,8 +106,8 @@ export class ResponseBacklog {
   }
 
   /**
-   * Counts a socket's unsent bytes against the limit on buffered responses, until they are flushed or the
-   * socket closes.
+   * Adds the bytes in a socket's write buffer to the total of buffered responses. They are subtracted when
+   * the buffer has been flushed or the socket closes.
    */
   hold(socket: Socket): void {
     const held = socket.writableLength;

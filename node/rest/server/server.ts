@@ -150,7 +150,10 @@ export class HttpServer {
     });
   }
 
-  /** Number of connections that count toward `connectionsMax`. Streams have their own limit. */
+  /**
+   * Number of connections that count toward `connectionsMax`. Connections with a streamed response (a watch
+   * or an export) are excluded, because they have their own limit.
+   */
   private get servedCount(): number {
     return this.connections.size - this.context.streams.count + this.handshakes.count;
   }

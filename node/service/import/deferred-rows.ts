@@ -11,8 +11,8 @@ const rowOverheadBytes = 500;
 
 export class DeferredRows {
   /**
-   * The count and first line number of the rows that could not be held because of the memory limit; null if
-   * there are none.
+   * The rows that had to be dropped because the waiting rows reached the memory limit: their count, and the
+   * line number of the first. Null if no row was dropped.
    */
   overflow: { count: number; firstLine: number } | null = null;
   /** The rows that are waiting for their owner key, indexed by their own key as a string. */
@@ -32,10 +32,10 @@ export class DeferredRows {
   }
 
   /**
-   * Removes the held rows that no longer need to wait now that the keys in `written` have been stored.
+   * Removes the rows that need not wait any longer, because the keys in `written` are being stored.
    *
-   * @returns The rows whose owner key was written, and the number of rows that were dropped because their own
-   *   key was written.
+   * @returns `released` contains the rows whose owner key is in `written`; they can now be stored.
+   *   `superseded` counts the rows that were dropped, because a later row writes the same key.
    */
   release(written: ReadonlySet<string>): { released: ImportRow[]; superseded: number } {
     const released: ImportRow[] = [];

@@ -84,11 +84,9 @@ export class FileImporter {
   private lines = 0;
   private rows = 0;
   private isComplete = false;
-  /**
-   * The number of the last line that has been processed. The next field is the last line whose write has
-   * started.
-   */
+  /** The number of the last line of the most recent batch that has been processed completely. */
   private processedLine = 0;
+  /** The number of the last line of the most recent batch whose writes have started. */
   private startedLine = 0;
   private processedRows = 0;
 
@@ -199,7 +197,7 @@ export class FileImporter {
   }
 
   private requestFor({ write }: ImportRow, isRead: boolean): RowRequest {
-    // A comparison makes the write conditional.
+    // With `onConflict`, the row is compared with the stored value, so it counts as a conditional write.
     const checked = this.options.onConflict === null ? write : { ...write, condition: ifAbsent };
     return { type: 'row', write: checked, isRead };
   }
@@ -252,7 +250,7 @@ export class FileImporter {
     } catch (error) {
       throw error instanceof KvorumError ? this.failure(error.code, error.detail) : error;
     }
-    // The result is the same as if they had been stored and then overwritten.
+    // Superseded rows count as written: the result is the same as if they had been stored and overwritten.
     this.writer.counts.written += superseded;
     this.processedLine = this.startedLine;
     this.processedRows += own.length;

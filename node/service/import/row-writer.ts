@@ -30,11 +30,12 @@ import { decodeKey } from '../json-fields.js';
 /**
  * The outcome of importing one row:
  *
- * - `written`: stored without a comparison with the current value.
- * - `created`, `replaced`: stored after a comparison.
- * - `unchanged`: the key already has the value.
+ * - `written`: the row was stored without being compared with the key's current value.
+ * - `created`: the key was absent, and the row was stored.
+ * - `replaced`: the key had another value, and the row was stored.
+ * - `unchanged`: the key already has the row's value.
  * - `skipped`: the key has another value, which is kept.
- * - `conflict`: the row's own condition is not met.
+ * - `conflict`: the row's own condition, such as `ifMatch`, is not met.
  * - `expired`: the row's expiry time has passed.
  */
 export type RowOutcome = keyof RowWriter['counts'];
@@ -56,8 +57,8 @@ export interface RowWriterOptions {
 interface PendingRow {
   row: ImportRow;
   /**
-   * The outcome that this row would have if an earlier write with an unknown result was applied; null if
-   * there was no such write.
+   * Set if the store could not tell whether an earlier write of this row was applied. It is the outcome to
+   * count if that write turns out to have been applied.
    */
   uncertain: RowOutcome | null;
 }
@@ -70,8 +71,8 @@ interface PlannedWrite {
 }
 
 /**
- * The rows that one attempt to write a batch left unwritten, because they failed or their owner key is
- * missing.
+ * The rows that remain after one pass over a batch: those that failed and are retried, and those whose owner
+ * key is missing.
  */
 interface Attempt {
   failed: PendingRow[];
@@ -84,9 +85,9 @@ const retryForMs = 20_000;
 const retryPauseMs = 250;
 const samplesMax = 10;
 /**
- * Maximum number of concurrent writes of keys that have an owner key. They go to the same partition, whose
- * primary loads the owner for each. The limit keeps each event loop iteration short enough for the primary to
- * respond to heartbeats.
+ * Maximum number of concurrent writes of dependent keys (keys that are deleted together with an owner key).
+ * Keys with the same owner go to one partition, whose primary loads the owner for each write. The limit keeps
+ * the primary's event loop iterations short enough to respond to heartbeats.
  */
 const concurrentDependentsMax = 32;
 
@@ -100,10 +101,7 @@ export class RowWriter {
     conflict: 0,
     expired: 0,
   };
-  /**
-   * Example keys for the report: the first few for each outcome in which the row differed from the stored
-   * data.
-   */
+  /** The first few keys that were created, replaced or skipped, as examples for the import's result. */
   readonly samples = { created: [] as string[], replaced: [] as string[], skipped: [] as string[] };
   /** Number of rows whose write had an unknown result when {@link write} stopped retrying. */
   uncertain = 0;
@@ -149,7 +147,10 @@ export class RowWriter {
     return ownerMissing;
   }
 
-  /** Returns the writes to attempt, and counts the rows that need none. */
+  /**
+   * Decides which rows must be written, and returns their writes. Rows that need no write, such as expired or
+   * unchanged ones, are only counted.
+   */
   private async plan(all: readonly PendingRow[], attempt: Attempt): Promise<PlannedWrite[]> {
     const { store, clock, onConflict, isDryRun } = this.options;
     const wallMs = clock.wall();
@@ -200,7 +201,7 @@ export class RowWriter {
         if (this.options.onConflict === null) return this.count(pending.row, 'conflict');
         return fail(attempt, pending, 'other clients keep changing the same keys');
       case 'notApplied':
-        // The key identifies this row, so an earlier attempt stored it. That attempt had a longer TTL left.
+        // The idempotency key is unique to this row, so an earlier write stored it, then with a longer TTL.
         if (result.reason === 'idempotencyConflict') return this.count(pending.row, outcome);
         return fail(attempt, pending, result.detail);
       case 'unknown':
@@ -216,8 +217,9 @@ export class RowWriter {
 }
 
 /**
- * Prepares a row for being sent again after its owner key has been stored. If the first failure was recorded
- * under the row's idempotency key, the row gets a new one.
+ * Prepares a row whose owner key was missing, so that it can be written again once that key exists. The
+ * failure may have been stored under the row's idempotency key and would be replayed, so in that case the row
+ * gets a new one.
  */
 function forResend(row: ImportRow): ImportRow {
   if (row.mayBeOverwritten !== true) return row;
@@ -247,15 +249,16 @@ function fail(attempt: Attempt, pending: PendingRow, reason: string): void {
 
 type Comparison =
   /**
-   * The comparison succeeded. Any resulting `write` applies only if the key still has the compared version.
+   * The row's outcome, and the write to perform, if any. That write applies only if the key has not changed
+   * since it was compared.
    */
   | { outcome: 'created' | 'replaced' | 'unchanged' | 'skipped'; write: Put | null }
   /** The key could not be read. */
   | { detail: string };
 
 /**
- * Compares an imported row with the key's current value and content type. In `overwrite` mode, also compares
- * the kind of expiry.
+ * Reads a key and compares its value and content type with the imported row. If `onConflict` is `overwrite`,
+ * their expiry is compared too (see {@link hasSameExpiry}).
  */
 function compareWithCurrentValue(
   store: Pick<KvBackend, 'read' | 'write'>,

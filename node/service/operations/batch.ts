@@ -75,9 +75,12 @@ export const batch: Operation<BatchCommand, BatchResult> = {
 };
 
 /**
- * Returns a function that runs one operation of a batch. A retried batch with an idempotency key skips the
- * writes that were already applied, so the function ensures that an earlier write of the same key is not
- * applied after them.
+ * Returns a function that runs one operation of a batch.
+ *
+ * If the batch has an idempotency key, the function also keeps the writes to each key in order across
+ * retries. A retry skips the writes that were already applied, so an earlier write of the same key must never
+ * be applied after them. To that end, it records writes that changed nothing, and fails the remaining writes
+ * of a key after a temporary failure.
  */
 function itemRunner(items: readonly BatchItem[], caller: Caller, context: OperationContext) {
   const lastWrites = new Map<string, BatchItem>();

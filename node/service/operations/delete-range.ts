@@ -2,8 +2,9 @@
  * Deletes the keys in a range, page by page. Each key is deleted only if it still has the version that was
  * listed, so a concurrent write is not lost.
  *
- * Owner keys are deleted last. Deleting one also deletes its dependent keys, which would then be missing from
- * the count.
+ * Deleting an owner key also deletes its dependent keys (the keys that were written with it as their
+ * `owner`). Owner keys are therefore deleted last, because their dependent keys would otherwise be missing
+ * from the count.
  */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
@@ -85,7 +86,7 @@ class RangeDeletion {
   }
 
   private afterPage(next: Uint8Array | null): void {
-    // The next request finds postponed owners again, but each request must make progress.
+    // Postponed owner keys can be left to the client's next request, unless this one has deleted nothing.
     const isStuck = this.deleted === 0 && this.context.clock.now() >= this.deadline;
     const isDue = next === null || isStuck || this.postponed.length >= postponedMax;
     if (isDue && this.failure === null)
@@ -126,8 +127,8 @@ class RangeDeletion {
 }
 
 /**
- * Returns a query that finds which keys from `first` to `last` own dependent keys, by listing their internal
- * marker rows (`dependentsMarkerKey`).
+ * Returns a query that finds the owner keys from `first` to `last`. It lists the internal row that each key
+ * with dependent keys has (`dependentsMarkerKey`).
  */
 function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
   // Owners are shorter than the limit, so a truncated bound selects the same ones.

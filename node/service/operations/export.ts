@@ -84,8 +84,8 @@ async function readPage(
 }
 
 /**
- * Returns the remaining TTL of each owner key that the rows refer to, indexed by the key as a string. See
- * {@link readRemainingTtl}.
+ * Returns the remaining TTL of each owner key of `rows` (a key with which a row is deleted). The map is
+ * indexed by the owner key as a string, and its values are as for {@link readRemainingTtl}.
  */
 async function readOwners(store: PageReader, rows: RowWithExpiry[]): Promise<Map<string, number | null>> {
   const times = new Map<string, number | null>();
@@ -105,9 +105,9 @@ async function readOwners(store: PageReader, rows: RowWithExpiry[]): Promise<Map
 }
 
 /**
- * Formats a key as an export row. An expiring key gets both `expiresAt` and `ttl`. The `ttl` limits the error
- * if the importing cluster's clock is behind, and lets the key expire in release 0.2.0, which ignores
- * `expiresAt`.
+ * Formats a key as an export row. A key with a TTL gets both `expiresAt` (absolute) and `ttl` (relative). The
+ * `ttl` keeps the key from living much too long if the importing cluster's clock is behind. It is also needed
+ * by release 0.2.0, which ignores `expiresAt`.
  */
 function formatRow(
   { key, value, contentType, version, owner }: RowWithExpiry,

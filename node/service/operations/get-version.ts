@@ -13,8 +13,8 @@ export interface GetVersionCommand extends ReadConditions {
 export type GetVersionResult =
   | ReadResult
   /**
-   * The requested version has no value: it is a deletion, belongs to another key, or is older than the
-   * retained history.
+   * The key has no value in the requested version, because the write with that version deleted the key, wrote
+   * another key, or is older than the retained history.
    */
   | { type: 'noValue'; cause: 'deleted' | 'otherKey' | 'compacted' };
 
@@ -40,8 +40,8 @@ function found(command: GetVersionCommand, row: Row): ReadResult {
 }
 
 /**
- * Returns the key's current value if it has the requested version. That version can be older than the
- * retained history.
+ * Reads the key's current value, and returns it if it has the requested version. This is the fallback for a
+ * version that is no longer in the retained history, which can still be the current one.
  */
 function readIfCurrent(
   command: GetVersionCommand,

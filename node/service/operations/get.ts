@@ -28,7 +28,7 @@ export interface GetCommand extends ReadConditions {
   type: 'get';
   key: Uint8Array;
   consistency: Consistency;
-  /** Allows any replica that has applied this version to respond. */
+  /** If set, the read need not go to the primary: any replica that has applied this version may respond. */
   minVersion: Version | null;
   /** Requests the size of the value instead of the value. */
   headOnly: boolean;

@@ -24,8 +24,9 @@ export interface HistoryCommand {
 export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /**
- * The weight of one history lookup in the concurrency limit of `KeyOrderedBatchExecutor`. It allows four concurrent
- * lookups by default, because a worker accepts only a few history reads at a time.
+ * How much one history lookup counts toward the concurrency limit of `KeyOrderedBatchExecutor`, where a write
+ * counts as 1. With the default limit, four lookups run at once. A worker accepts only a few concurrent
+ * history reads.
  */
 const lookupWeight = 64;
 

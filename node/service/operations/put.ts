@@ -1,4 +1,7 @@
-/** Writes one key. A put with an expiry and the condition that the key is absent acquires a lock. */
+/**
+ * Writes one key. Locks are built on this operation: a put acquires a lock if it has an expiry and requires
+ * the key to be absent.
+ */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
@@ -13,8 +16,8 @@ export interface PutCommand extends Put, IdempotentCommand {
 }
 
 /**
- * The result of one attempt to put a key. `lockLost` means that the request is a retry of a successful lock
- * acquisition, and the lock has been lost since.
+ * The result of executing a put once. `lockLost` occurs only for a retried request: the original request
+ * acquired a lock, but the lock's key has expired or changed since.
  */
 type Attempt = WriteResult | { type: 'lockLost' };
 export type PutResult = WaitResult<Attempt>;

@@ -18,8 +18,10 @@ export interface RedriveCommand extends IdempotentCommand {
 }
 
 /**
- * The result of moving a dead-lettered job back to its queue. `job` is the job's key in the queue. `blocked`
- * means that this key already exists, or that the job has an owner key or is one.
+ * The result of moving a dead-lettered job back to its queue. `job` is the job's key in the queue.
+ *
+ * `blocked` means that this key already exists, or that the job is linked to another key for joint deletion
+ * (it has an owner key, or is the owner of other keys).
  */
 export type RedriveResult =
   (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;

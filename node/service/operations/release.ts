@@ -19,13 +19,16 @@ export interface ReleaseCommand extends IdempotentCommand {
   /** The job's version, as returned when it was claimed. */
   version: Version;
   /**
-   * When the job is retried: after a number of milliseconds, after the claim's exponential `backoff`, or,
-   * with `cancel`, immediately and without counting this delivery as an attempt.
+   * When the job can be claimed again:
+   *
+   * - A number: after that many milliseconds.
+   * - `backoff`: after the exponential backoff that was configured when the job was claimed.
+   * - `cancel`: immediately. This delivery does not count toward the job's maximum number of attempts.
    */
   retry: number | 'backoff' | 'cancel';
   /**
-   * Lower bound for the job's delivery count when `retry` is `backoff`. It is needed after a put of the job,
-   * which resets the stored count.
+   * Lower bound for the number of times that the job has been delivered, from which the `backoff` delay is
+   * computed. A client that has overwritten the job needs it, because a put resets the stored count.
    */
   minAttempt?: number | undefined;
 }
@@ -79,8 +82,10 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
 };
 
 /**
- * Returns whether `deadLetter` is the dead-letter key of `job`. A replayed result must be checked, because an
- * unscoped idempotency record is matched by a forgeable checksum and could contain another client's key.
+ * Returns whether `deadLetter` is the key that `job` gets in the dead-letter queue.
+ *
+ * The stored result that a retry receives must be checked this way. An idempotency record that is not scoped
+ * to a key is matched only by a checksum, which a client can forge, so it could contain another client's key.
  */
 function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
   const original = originalJobKey(deadLetter);

@@ -1,4 +1,7 @@
-/** Extends the TTL of a key or the claim of a job. It changes neither the value nor the version. */
+/**
+ * Extends the TTL of a key, or the time for which a queue job stays reserved for the client that claimed it.
+ * A renewal changes neither the value nor the version.
+ */
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {

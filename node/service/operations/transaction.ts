@@ -47,8 +47,8 @@ interface Output {
   enqueued: Uint8Array[];
   rows: TransactionRow[];
   /**
-   * True if this is a retry and the original result was too large to be stored for replay. `rows`, and
-   * possibly `enqueued`, are then empty.
+   * True if the request is a retry whose original result was too large for the primary to store. `rows` is
+   * then empty, and `enqueued` may be empty too.
    */
   isTruncated: boolean;
 }
@@ -101,7 +101,7 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
     write.type === 'enqueue' ? [] : toTransactionConditions(write.key, write.condition),
   );
   const all = writes.flatMap((write) => operationsOf(write, wallMs));
-  // Dependents are attached last, so that the transaction can write their owner at any position.
+  // A `tie` links a key to its owner key. Ties come last, so that the owner can be written at any position.
   const ties = all.filter(({ type }) => type === 'tie');
   const operations = [...all.filter(({ type }) => type !== 'tie'), ...ties];
   return { conditions: [...conditions, ...own], operations, reads };

@@ -126,8 +126,9 @@ export class ChangeStream implements WatchSink {
   }
 
   /**
-   * Returns a cursor that matches no cluster, so that a client that resumes from it is told to reset. It is
-   * sent during the initial listing, because later changes cannot complete a partly received listing.
+   * Returns a cursor that belongs to no cluster. A client that reconnects with it receives a reset event and
+   * all existing keys again. It is sent during the initial listing, because an interrupted listing cannot be
+   * resumed.
    */
   private resetCursor(): string {
     return formatCursor('', this.scope.partitionCount, new Map());

@@ -48,8 +48,8 @@ function withoutOverlaps(filters: Filters): Filters {
 export class InitialListing {
   isFinished = false;
   /**
-   * For each listed key that was written after the watch's starting log position, the sequence number of the
-   * listed version.
+   * The sequence number of the listed version of each key that was written after the watch started. The watch
+   * also reports those writes as changes, which must be skipped.
    */
   private readonly listedSeqs = new Map<string, number>();
   /** The remaining ranges, each with the prefix that all of its keys share. */
@@ -70,7 +70,10 @@ export class InitialListing {
     }));
   }
 
-  /** Returns true if the key was listed in the version of this change, or in a later one. */
+  /**
+   * Returns true if the listing already reflects a change, because it contained the key in that version or a
+   * later one.
+   */
   includes({ key, version }: Change): boolean {
     return this.listedSeqs.size > 0 && version.seq <= (this.listedSeqs.get(toKeyString(key)) ?? -1);
   }

@@ -17,8 +17,8 @@ export type PollResult =
  */
 const startTimeoutMs = 5_000;
 /**
- * Minimum wait of a long poll that needs no leadership confirmation from the primaries at its start. During
- * such a wait, the change feed obtains one in the background.
+ * A long poll that waits at least this long does not ask the primaries to confirm their leadership when it
+ * starts. The change feed obtains that confirmation in the background during the wait.
  */
 const lazyWaitMsMin = 5_000;
 
@@ -30,7 +30,11 @@ export class LongPollWatch implements WatchSink {
   private isLive = false;
   private isFinished = false;
 
-  /** @param done - Called exactly once, with the result of the poll. */
+  /**
+   * Creates the watch and starts its timeout.
+   *
+   * @param done - Called exactly once, with the result of the poll.
+   */
   constructor(
     private readonly scope: WatchScope,
     private readonly waitMs: number,
@@ -53,8 +57,9 @@ export class LongPollWatch implements WatchSink {
   }
 
   /**
-   * Collects changes until the poll has caught up with the log. Returning after each change would make the
-   * primaries reread their logs for every change that a lagging client fetches.
+   * Collects changes, and completes the poll once it has caught up with the log or reached its size limit. If
+   * it completed on the first change, a lagging client would make the primaries reread their logs for every
+   * change.
    */
   changes(changes: readonly Change[]): boolean {
     if (this.isFinished) return true;

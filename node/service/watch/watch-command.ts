@@ -42,8 +42,8 @@ export type WatchScope = ResolvedWatch & Pick<OperationContext, 'store' | 'clock
  */
 const partitionsMax = 2_048;
 /**
- * A placeholder log position that matches no entry. Real replication epochs are derived from the clock, so
- * they are never 1.
+ * A log position that no entry has, so that a watch from it fails as if its history had been compacted. Real
+ * replication epochs are derived from the clock, so they are never 1.
  */
 const unknownPosition = { epoch: 1, seq: 1 };
 
