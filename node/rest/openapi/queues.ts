@@ -12,7 +12,7 @@ import {
   writeHeaders,
   waitHeaders,
 } from './components.js';
-import { json, keySchema, version } from './schema-builders.js';
+import { json, keySchema } from './schema-builders.js';
 
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
 

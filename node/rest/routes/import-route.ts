@@ -84,7 +84,7 @@ function parseOptions(request: Request): RequestOptions {
 
   if (isDryRun && onConflict === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
   if (missingOwner !== undefined && missingOwner !== 'report')
-    throw new KvorumError('malformed-query', 'missingOwner must be report');
+    throw new KvorumError('malformed-query', 'missingOwner must be "report" or be omitted');
   const isPartial = parseBooleanParameter(parameters, 'partial');
   return { isPartial, onConflict, isDryRun, reportsMissingOwners: missingOwner !== undefined };
 }
