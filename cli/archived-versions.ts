@@ -37,18 +37,13 @@ export async function* archivedVersions(
   options: ArchiveOptions,
   wantedVersion?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const backupModule = await import('../backup/index.js');
+  const { BackupCatalog, openTargetAt, readArchivedVersions } = await import('../backup/index.js');
   const { sourceCluster: store = '' } = options;
   const defaultStore = options.sourceCluster === undefined ? await runningClusterId(options) : '';
   try {
-    const catalog = await backupModule.BackupCatalog.open(await backupModule.openTargetAt(target));
+    const catalog = await BackupCatalog.open(await openTargetAt(target));
     const workDirectory = createPrivateDirectory(tmpdir(), 'kvorum-history-');
-    const versions = backupModule.readArchivedVersions(
-      catalog,
-      { store, defaultStore },
-      Buffer.from(key),
-      workDirectory,
-    );
+    const versions = readArchivedVersions(catalog, { store, defaultStore }, Buffer.from(key), workDirectory);
     for await (const { epoch, seq, isDelete, contentType, value, logTimeMs, isExpiring } of versions) {
       const version = `${epoch}-${seq}`;
       const time = new Date(logTimeMs).toISOString();
@@ -59,11 +54,8 @@ export async function* archivedVersions(
       return;
     }
   } catch (cause) {
-    const errorOptions = { code: 'archive-unreadable', applied: 'nothing', cause } as const;
-    throw new UnavailableError(
-      `Cannot read the log archive in ${target}: ${(cause as Error).message}`,
-      errorOptions,
-    );
+    const message = `Cannot read the log archive in ${target}: ${(cause as Error).message}`;
+    throw new UnavailableError(message, { code: 'archive-unreadable', applied: 'nothing', cause });
   }
 }
 
@@ -77,8 +69,7 @@ export async function restoreArchivedVersion(
   const store = clientFor(found.type);
   const current = await inspect(store, key);
   if (found.deleted) {
-    const condition = current === undefined ? {} : { ifMatch: current.version };
-    const result = current === undefined ? undefined : await store.delete(key, condition);
+    const result = current && (await store.delete(key, { ifMatch: current.version }));
     return { key, version: result?.version ?? found.version, restored: undefined };
   }
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
@@ -88,9 +79,7 @@ export async function restoreArchivedVersion(
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
   const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));
-  const { version } = await store.put(key, value, {
-    ...condition,
-    ...(keepsExpiry ? { ttl: 'keep' } : expiry),
-  });
+  const newExpiry = keepsExpiry ? ({ ttl: 'keep' } as const) : expiry;
+  const { version } = await store.put(key, value, { ...condition, ...newExpiry });
   return { key, version, restored: found.version };
 }

@@ -87,11 +87,8 @@ export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   const full = workers.filter(({ diskFull }) => diskFull === true).map(({ id }) => id);
   if (full[0] !== undefined) {
     const problem = `disk full on ${full.join(', ')}: writes are rejected, but deletes still work`;
-    findings.push({
-      problem,
-      waitingFor: 'free disk space',
-      nextStep: isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]),
-    });
+    const nextStep = isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]);
+    findings.push({ problem, waitingFor: 'free disk space', nextStep });
   }
   return [...findings, ...diagnoseRejections(status)];
 }
@@ -144,9 +141,8 @@ export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
   const problem = isWritable(view)
     ? `${down.join(', ')} unreachable; the key is available${view.toleratesReplicaLoss ? '' : ', but cannot tolerate another failure'}`
     : `the key is unavailable: a quorum requires ${view.quorum} of its ${view.voters.length} replicas`;
-  return [
-    { problem, waitingFor: `${down.join(', ')} to return or to be replaced`, nextStep: logCommand(first) },
-  ];
+  const waitingFor = `${down.join(', ')} to return or to be replaced`;
+  return [{ problem, waitingFor, nextStep: logCommand(first) }];
 }
 
 /** Returns a command that shows why a process is down. */

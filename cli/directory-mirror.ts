@@ -41,13 +41,9 @@ export class DirectoryMirror {
       await mkdir(root, { recursive: true });
       const names = await readdir(root);
       const marker = path.join(root, markerName);
-      if (names.length > 0) {
-        const owner = names.includes(markerName) ? await readFile(marker, 'utf8') : undefined;
-        if (owner !== prefix)
-          throw new UsageError(
-            `${root} contains other files, which would be deleted; use an empty directory`,
-          );
-      }
+      const markedPrefix = names.includes(markerName) ? await readFile(marker, 'utf8') : undefined;
+      if (names.length > 0 && markedPrefix !== prefix)
+        throw new UsageError(`${root} contains other files, which would be deleted; use an empty directory`);
       await writeFile(marker, prefix);
     } catch (error) {
       if (error instanceof UsageError) throw error;

@@ -44,8 +44,8 @@ const negativeResultErrors = [ConflictError, LockTimeoutError, OutOfBoundsError]
 export function toCommandOutcome(error: unknown, isWrite: boolean): CommandOutcome {
   if (error instanceof UsageError) return 'usage';
   // After an unexpected error, a write may already have been sent.
-  if (!(error instanceof KvorumError)) return isWrite ? 'unknown' : 'notApplied';
-  if (error.applied === 'unknown') return isWrite ? 'unknown' : 'notApplied';
+  if (!(error instanceof KvorumError) || error.applied === 'unknown')
+    return isWrite ? 'unknown' : 'notApplied';
   if (error instanceof LockLostError) return 'unknown';
   if (negativeResultErrors.some((kind) => error instanceof kind) || error.code === 'history-compacted')
     return 'no';

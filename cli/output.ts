@@ -41,6 +41,15 @@ export function writeJson(value: object): Promise<void> {
   return writeData(`${JSON.stringify(value)}\n`);
 }
 
+/** Writes a command's result to stdout: `json` with `--output json`, and `text` otherwise. */
+export function writeResult(
+  { output }: { output: 'text' | 'json' },
+  json: object,
+  text: string,
+): Promise<void> {
+  return output === 'json' ? writeJson(json) : writeData(text);
+}
+
 /** Prints a message for the user to stderr. */
 export function printNotice(text: string): void {
   process.stderr.write(`kvorum: ${text}\n`);

@@ -4,7 +4,7 @@ import { Command, Option } from 'commander';
 import { addAuthCommands } from './commands/auth.js';
 import { addBackupCommand, addBackupKeygenCommand } from './commands/backup.js';
 import { addCompletionCommands } from './commands/completion.js';
-import { parseDuration, type CommandRunner } from './commands/definition.js';
+import { durationOption, type ActionFactory } from './commands/definition.js';
 import { addHistoryCommands } from './commands/history.js';
 import { addImportExportCommands } from './commands/import-export.js';
 import { addKeyCommands } from './commands/keys.js';
@@ -18,9 +18,13 @@ import { addUiCommand } from './commands/ui.js';
 import { addWatchCommand } from './commands/watch.js';
 import { addKubeOptions } from './connection/kube-options.js';
 import { addDeprecatedNames, withoutDeprecatedAliases } from './deprecated-names.js';
-import { exitCodes } from './exit-codes.js';
+import { exitCodes, type CommandOutcome } from './exit-codes.js';
 
-const defaultTimeoutMs = 15_000;
+/**
+ * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A
+ * numeric result is the exit code of a child process.
+ */
+type CommandRunner = (isWrite: boolean, work: () => Promise<CommandOutcome | number>) => Promise<void>;
 
 /** The functions that register commands, by their heading in the help text. */
 const commandGroups = {
@@ -38,6 +42,7 @@ const commandGroups = {
 
 /** Creates the root command with all subcommands, which are executed through `run`. */
 export function createProgram(run: CommandRunner): Command {
+  const timeoutHelp = 'timeout including retries, such as 500ms or 30s; capped at 50s for writes';
   const program = new Command('kvorum')
     .description('Command-line client for Kvorum, a distributed key-value store.')
     .version(ownVersion(), '--version', 'show the version of the CLI')
@@ -52,20 +57,18 @@ export function createProgram(run: CommandRunner): Command {
       'comma-separated worker URLs (default: KVORUM_URL, or localhost:7401 to 7404)',
     )
     .option('--ca <FILE>', 'PEM file with the CA certificate to trust (default: KVORUM_CA)')
-    .addOption(
-      new Option(
-        '--timeout <TIME>',
-        'timeout including retries, such as 500ms or 30s; capped at 50s for writes',
-      )
-        .argParser(parseDuration)
-        .default(defaultTimeoutMs, '15s'),
-    )
+    .addOption(durationOption('--timeout <TIME>', timeoutHelp, '15s'))
     .addOption(new Option('-o, --output <FORMAT>', 'output format').choices(['text', 'json']).default('text'))
     .addHelpText('after', helpFooter());
   addKubeOptions(program);
+  const action: ActionFactory = (access, handler) =>
+    function (this: Command) {
+      const parameters = [...(this.processedArgs as unknown[]), this.optsWithGlobals()];
+      return run(access === 'write', () => handler(...(parameters as never[])));
+    };
   for (const [heading, registrations] of Object.entries(commandGroups)) {
     program.commandsGroup(heading);
-    for (const register of registrations) register(program, run);
+    for (const register of registrations) register(program, action);
   }
   program.helpCommand('help [COMMAND]', 'show the help of a command');
   addDeprecatedNames(program);

@@ -4,12 +4,13 @@
  * carry the privileges of the user who started it.
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { OriginGuard, getRequestOrigin } from '../platform/http/origin-guard.js';
-import type { AgentFetch } from './connection/http-agent-fetch.js';
+import { getRequest, type AgentFetch } from './connection/http-agent-fetch.js';
+import { readAtMost } from '../platform/read-at-most.js';
 
 export interface UiProxyOptions {
   workers: readonly string[];
@@ -37,7 +38,9 @@ const hopByHopHeaders = new Set(['connection', 'keep-alive', 'transfer-encoding'
 const newSecret = () => randomBytes(18).toString('base64url');
 
 export class UiProxy {
-  private readonly server: Server;
+  private readonly server = createServer((request, response) => {
+    this.handleRequest(request, response).catch(() => response.destroy());
+  });
   private readonly guard = new OriginGuard({});
   private readonly session = newSecret();
   private readonly link = newSecret();
@@ -46,11 +49,7 @@ export class UiProxy {
   private worker = 0;
   private port = 0;
 
-  constructor(private readonly options: UiProxyOptions) {
-    this.server = createServer((request, response) => {
-      this.handleRequest(request, response).catch(() => response.destroy());
-    });
-  }
+  constructor(private readonly options: UiProxyOptions) {}
 
   /** Listens on `port`, or on any free port if it is 0. Throws if the port is in use. */
   async listen(port: number): Promise<void> {
@@ -129,18 +128,11 @@ export class UiProxy {
   private async activeFirst(controllers: readonly string[]): Promise<readonly string[]> {
     if (controllers.length < 2) return controllers;
     for (const url of controllers) {
-      const isActive = await this.fetch(`${url}/v1/ring`, AbortSignal.timeout(requestTimeoutMs)).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-      if (isActive) return [url, ...controllers.filter((other) => other !== url)];
+      const signal = AbortSignal.timeout(requestTimeoutMs);
+      const ring = await this.options.fetch(`${url}/v1/ring`, { ...getRequest, signal }).catch(() => null);
+      if (ring?.ok === true) return [url, ...controllers.filter((other) => other !== url)];
     }
     return controllers;
-  }
-
-  private fetch(url: string, signal: AbortSignal, init: Partial<Parameters<AgentFetch>[1]> = {}) {
-    const defaults = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
-    return this.options.fetch(url, { ...defaults, ...init, signal });
   }
 
   /**
@@ -153,28 +145,27 @@ export class UiProxy {
     servers: readonly string[],
     token?: string,
   ): Promise<void> {
-    const body = await readBody(request);
+    const body = await readAtMost(request, maxBodyBytes);
     if (body === null) {
       sendProblem(response, 413, 'The request body is too large.');
       return;
     }
     const disconnect = new AbortController();
     response.on('close', () => disconnect.abort());
-    const init = { method: request.method ?? 'GET', headers: selectHeaders(request, token), body };
+    const { method = 'GET', url = '/' } = request;
+    const hasBody = method !== 'GET' && method !== 'HEAD';
+    const init = { ...getRequest, method, headers: selectHeaders(request, token), signal: disconnect.signal };
     for (const server of servers) {
       let upstream: Response;
       try {
-        upstream = await this.fetch(`${server}${request.url ?? '/'}`, disconnect.signal, init);
+        upstream = await this.options.fetch(server + url, { ...init, body: hasBody ? body : undefined });
       } catch {
         if (disconnect.signal.aborted) return;
         this.worker = (this.options.workers.indexOf(server) + 1) % this.options.workers.length;
         continue;
       }
-      response.writeHead(
-        upstream.status,
-        [...upstream.headers].filter(([name]) => !hopByHopHeaders.has(name)).flat(),
-      );
-      response.flushHeaders();
+      const headers = [...upstream.headers].filter(([name]) => !hopByHopHeaders.has(name));
+      response.writeHead(upstream.status, headers.flat()).flushHeaders();
       if (upstream.body === null) response.end();
       else await pipeline(Readable.fromWeb(upstream.body), response);
       return;
@@ -206,16 +197,4 @@ function secretsEqual(given: string, secret: string): boolean {
 function sendProblem(response: ServerResponse, status: number, detail: string): void {
   response.writeHead(status, { 'Content-Type': 'application/problem+json', 'Cache-Control': 'no-store' });
   response.end(`${JSON.stringify({ status, code: 'ui', detail })}\n`);
-}
-
-/** Reads the request body. Returns undefined for GET and HEAD, and null if it is too large. */
-async function readBody(request: IncomingMessage): Promise<Uint8Array | undefined | null> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > maxBodyBytes) return null;
-    chunks.push(chunk);
-  }
-  return request.method === 'GET' || request.method === 'HEAD' ? undefined : Buffer.concat(chunks);
 }

@@ -1,8 +1,9 @@
 /** Reads the value for `put` or `enqueue` from the argument, stdin or a file. */
 import { createReadStream, fstatSync } from 'node:fs';
 import { UsageError } from './exit-codes.js';
+import { readAtMost } from '../platform/read-at-most.js';
 
-export interface Value {
+export interface ValueInput {
   bytes: Uint8Array;
   contentType: string;
 }
@@ -11,7 +12,7 @@ export interface Value {
 const maxValueBytes = 16 * 1024 * 1024;
 const binaryType = 'application/octet-stream';
 
-export async function readValue(source: string | undefined): Promise<Value> {
+export async function readValue(source: string | undefined): Promise<ValueInput> {
   if (source === undefined && !isStdinRedirected()) {
     throw new UsageError(`missing value: pass VALUE ('' for an empty value), - for stdin, or @FILE`);
   }
@@ -44,18 +45,10 @@ function isStdinRedirected(): boolean {
   return input.isFIFO() || input.isFile() || input.isSocket();
 }
 
-async function readAll(stream: AsyncIterable<unknown>, name: string): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of stream) {
-      chunks.push(chunk as Uint8Array);
-      length += (chunk as Uint8Array).length;
-      if (length > maxValueBytes) break;
-    }
-  } catch (error) {
+async function readAll(stream: AsyncIterable<Uint8Array>, name: string): Promise<Uint8Array> {
+  const bytes = await readAtMost(stream, maxValueBytes).catch((error: unknown) => {
     throw new UsageError(`cannot read ${name}: ${(error as Error).message}`, { cause: error });
-  }
-  if (length > maxValueBytes) throw new UsageError(`${name} exceeds the maximum value size of 16 MiB`);
-  return Buffer.concat(chunks);
+  });
+  if (bytes === null) throw new UsageError(`${name} exceeds the maximum value size of 16 MiB`);
+  return bytes;
 }

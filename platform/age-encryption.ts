@@ -88,9 +88,8 @@ export async function* decryptStream(
   } catch (error) {
     if ('error' in source) throw source.error;
     const { message } = error as Error;
-    throw new AgeError(message.includes('no identity matched') ? 'locked' : 'invalid', message, {
-      cause: error,
-    });
+    const kind = message.includes('no identity matched') ? 'locked' : 'invalid';
+    throw new AgeError(kind, message, { cause: error });
   }
 }
 

@@ -55,7 +55,6 @@ function createDirectory(directory: string): void {
 /** Converts a file system error for the path `failedPath` into a user-facing startup error. */
 export function toDataDirectoryError(failedPath: string, error: unknown): StartupError {
   const { code = '', message } = error as NodeJS.ErrnoException;
-  return new StartupError(`${failedPath} cannot be used: ${reasons[code] ?? message}; ${remedy}`, {
-    cause: error,
-  });
+  const text = `${failedPath} cannot be used: ${reasons[code] ?? message}; ${remedy}`;
+  return new StartupError(text, { cause: error });
 }

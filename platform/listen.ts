@@ -5,6 +5,8 @@ import type { AddressInfo, Server } from 'node:net';
 
 /** Error codes for binding `::` on a host without IPv6. */
 const noIpv6Codes = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
+/** Error codes for binding a host name or IP address that does not belong to this machine. */
+const foreignHostCodes = new Set([...noIpv6Codes, 'EAI_AGAIN', 'EINVAL', 'ENOTFOUND']);
 
 /**
  * The reason why binding an address failed. `host` means that the IP address does not belong to this machine,
@@ -46,28 +48,16 @@ export function listenOn(server: Server, host: string, port: number): Promise<nu
 
 function addressError(error: NodeJS.ErrnoException, host: string, port: number): AddressError {
   const where = hostAndPort(host, port);
-  const as = (fault: AddressFault, finding: string, remedy: string) =>
+  const create = (fault: AddressFault, finding: string, remedy: string) =>
     new AddressError(finding, remedy, fault, error);
-  switch (error.code) {
-    case 'EADDRINUSE':
-      return as(
-        'taken',
-        `${where} is in use by another process`,
-        'stop that process, or choose another port',
-      );
-    case 'EACCES':
-      return as('forbidden', `permission denied to listen on ${where}`, 'choose a port above 1023');
-    case 'EADDRNOTAVAIL':
-    case 'EAFNOSUPPORT':
-    case 'EAI_AGAIN':
-    case 'EINVAL':
-    case 'ENOTFOUND':
-      return as(
-        'host',
-        `--host ${host} is not an address of this host`,
-        'omit the flag, or specify a local address (0.0.0.0 for all)',
-      );
-    default:
-      return as('other', `${where} cannot be used (${error.message})`, 'choose another address');
+  if (error.code === 'EADDRINUSE') {
+    const remedy = 'stop that process, or choose another port';
+    return create('taken', `${where} is in use by another process`, remedy);
   }
+  if (error.code === 'EACCES')
+    return create('forbidden', `permission denied to listen on ${where}`, 'choose a port above 1023');
+  if (!foreignHostCodes.has(error.code ?? ''))
+    return create('other', `${where} cannot be used (${error.message})`, 'choose another address');
+  const remedy = 'omit the flag, or specify a local address (0.0.0.0 for all)';
+  return create('host', `--host ${host} is not an address of this host`, remedy);
 }

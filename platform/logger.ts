@@ -93,6 +93,5 @@ function prettyWriter(write: (line: string) => void): (line: string) => void {
 }
 
 function prettyValue(value: unknown): string {
-  if (typeof value === 'string') return /^[\w.:/@+-]+$/.test(value) ? value : JSON.stringify(value);
-  return JSON.stringify(value);
+  return typeof value === 'string' && /^[\w.:/@+-]+$/.test(value) ? value : JSON.stringify(value);
 }

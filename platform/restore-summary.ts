@@ -45,9 +45,6 @@ export function formatRestoreSummary(
 }
 
 function formatSamples(names: readonly string[]): string {
-  if (names.length === 0) return '';
-  return `, such as ${names
-    .slice(0, maxSamples)
-    .map((name) => JSON.stringify(name))
-    .join(', ')}`;
+  const quoted = names.slice(0, maxSamples).map((name) => JSON.stringify(name));
+  return quoted.length === 0 ? '' : `, such as ${quoted.join(', ')}`;
 }

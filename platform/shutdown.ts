@@ -17,8 +17,7 @@ const duplicateSignalMs = 500;
 
 export class Shutdown {
   private readonly steps: Step[] = [];
-  private stopping = false;
-  private stoppingSince = 0;
+  private stoppingSince: number | null = null;
 
   constructor(
     private readonly logger: Logger,
@@ -27,7 +26,7 @@ export class Shutdown {
   ) {}
 
   get isStopping(): boolean {
-    return this.stopping;
+    return this.stoppingSince !== null;
   }
 
   /** Appends a step. If it throws or exceeds `timeoutMs`, that is logged and the shutdown continues. */
@@ -37,13 +36,12 @@ export class Shutdown {
 
   /** Runs the steps and exits with `code`. A second call exits immediately, unless it is within `duplicateSignalMs`. */
   async stop(reason: string, code: number): Promise<void> {
-    if (this.stopping) {
+    if (this.stoppingSince !== null) {
       if (this.now() - this.stoppingSince < duplicateSignalMs) return;
       this.logger.warn('stopping immediately', { reason });
       this.exit(code === 0 ? 1 : code);
       return;
     }
-    this.stopping = true;
     this.stoppingSince = this.now();
     this.logger.info('stopping', { reason });
     for (const step of this.steps) await this.runStep(step);

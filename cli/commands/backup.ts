@@ -16,10 +16,10 @@ import { withPrivateDirectory } from '../../platform/private-directory.js';
 import { runCommand } from '../subprocess.js';
 import { findController, isLoopback, type ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { printNotice, writeData, writeJson } from '../output.js';
+import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
 import { parseResponse } from '../connection/legacy-responses.js';
-import { sharedHelp, type CommandRunner } from './definition.js';
+import { sharedHelp, type ActionFactory } from './definition.js';
 
 interface BackupCommandOptions extends ControllerOptions {
   to?: string;
@@ -43,6 +43,11 @@ const requestTimeoutMs = 5_000;
  * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
  */
 const unreachableTimeoutMs = 30_000;
+const errorClasses = new Map([
+  [401, AccessError],
+  [403, AccessError],
+  [503, UnavailableError],
+]);
 const testProgram = path.resolve(import.meta.dirname, '../local/test-restore.js');
 
 async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
@@ -58,19 +63,18 @@ async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   const { id, phase, reason, recoveryPointMs, bytes } = completed;
   if (options.output === 'json') await writeJson(completed);
   else if (phase !== 'Failed') await writeData(`${id}\n`);
-  if (phase === 'Completed') {
-    printNotice(
-      `backup completed: recovery point ${new Date(recoveryPointMs ?? 0).toISOString()}, ${(bytes / 1e6).toFixed(1)} MB`,
-    );
-    if (options.to !== undefined) printNotice(`to verify it, run: kvorum verify ${options.to}`);
-    return 'done';
+  if (phase === 'Partial') {
+    printNotice(`partial backup, restorable only with --backup: ${reason}`);
+    return 'no';
   }
-  printNotice(
-    phase === 'Partial'
-      ? `partial backup, restorable only with --backup: ${reason}`
-      : `backup failed: ${reason}`,
-  );
-  return phase === 'Partial' ? 'no' : 'notApplied';
+  if (phase !== 'Completed') {
+    printNotice(`backup failed: ${reason}`);
+    return 'notApplied';
+  }
+  const recoveryPoint = new Date(recoveryPointMs ?? 0).toISOString();
+  printNotice(`backup completed: recovery point ${recoveryPoint}, ${(bytes / 1e6).toFixed(1)} MB`);
+  if (options.to !== undefined) printNotice(`to verify it, run: kvorum verify ${options.to}`);
+  return 'done';
 }
 
 /** Returns the backup target configured with `start --backup-target`, or null if there is none. */
@@ -90,7 +94,9 @@ export async function runningClusterId(options: ControllerOptions): Promise<stri
 async function startBackup(controller: string, options: BackupCommandOptions): Promise<BackupProgress> {
   const { to } = options;
   const credentials = credentialsFor(controller, options);
-  if (to === undefined) return requestController<BackupProgress>(controller + backupsPath, {}, credentials);
+  const start = (body: object) =>
+    requestController<BackupProgress>(controller + backupsPath, body, credentials);
+  if (to === undefined) return start({});
   if (/^\w+:\/\//.test(to))
     throw new UsageError(
       '--to must be a directory; configure other targets with `kvorum start --backup-target`',
@@ -99,15 +105,7 @@ async function startBackup(controller: string, options: BackupCommandOptions): P
   const proof = await createWriteAccessProof(directory).catch((error: unknown) => {
     throw new UsageError(`cannot write to ${directory}: ${(error as Error).message}`, { cause: error });
   });
-  try {
-    return await requestController<BackupProgress>(
-      controller + backupsPath,
-      { folder: directory, proof: proof.text },
-      credentials,
-    );
-  } finally {
-    await proof.remove();
-  }
+  return start({ folder: directory, proof: proof.text }).finally(() => proof.remove());
 }
 
 /** Returns the `Authorization` header, if there is a token. The controller's port does not support TLS. */
@@ -144,38 +142,27 @@ function printProgress({ phase, partitionsCompleted, partitions }: BackupProgres
   if (!process.stderr.isTTY) return;
   const text =
     phase === 'Running' ? `${partitionsCompleted} of ${partitions} partitions` : phase.toLowerCase();
-  process.stderr.write(
-    `\r\u001b[Kkvorum: ${text}${phase === 'Running' || phase === 'Verifying' ? '' : '\n'}`,
-  );
+  const lineEnd = phase === 'Running' || phase === 'Verifying' ? '' : '\n';
+  process.stderr.write(`\r\u001b[Kkvorum: ${text}${lineEnd}`);
 }
 
 async function requestController<Answer>(url: string, body?: object, credentials = {}): Promise<Answer> {
-  const post = {
-    method: 'POST',
-    headers: { 'Content-Type': 'application/json', ...credentials },
-    body: JSON.stringify(body),
-  };
+  const headers = { 'Content-Type': 'application/json', ...credentials };
+  const post = body === undefined ? {} : { method: 'POST', headers, body: JSON.stringify(body) };
   let response: Response;
   let parsed: unknown;
   try {
     const signal = AbortSignal.timeout(requestTimeoutMs);
-    response = await fetch(url, { ...(body === undefined ? {} : post), signal, redirect: 'manual' });
+    response = await fetch(url, { ...post, signal, redirect: 'manual' });
     parsed = parseResponse(await response.text());
   } catch (cause) {
-    const errorOptions = { code: 'no-response', applied: 'nothing', cause } as const;
-    throw new UnavailableError(
-      `Cannot reach the controller at ${url}; specify its URL with --controller`,
-      errorOptions,
-    );
+    const message = `Cannot reach the controller at ${url}; specify its URL with --controller`;
+    throw new UnavailableError(message, { code: 'no-response', applied: 'nothing', cause });
   }
   if (response.ok) return parsed as Answer;
   const { code = 'unexpected-response', detail = 'The response is not from a Kvorum controller.' } =
     parsed as Record<string, string>;
-  const errorClass = [401, 403].includes(response.status)
-    ? AccessError
-    : response.status === 503
-      ? UnavailableError
-      : InvalidRequestError;
+  const errorClass = errorClasses.get(response.status) ?? InvalidRequestError;
   throw new errorClass(`${detail} (${response.status} ${code}, at ${url})`, { code, applied: 'nothing' });
 }
 
@@ -194,19 +181,23 @@ export interface VerifyBackupOptions extends ConnectionOptions {
   backupIdentity?: string;
 }
 
+/** Makes the key file of `--backup-identity` available to the backup library. Rejects a key given inline. */
+export function useDecryptionKey(backupIdentity = ''): void {
+  const problem = checkNoInlinePrivateKey();
+  if (problem !== '') throw new UsageError(problem);
+  exportDecryptionKey(backupIdentity);
+}
+
 export async function verifyBackups(
   location: string,
   options: VerifyBackupOptions,
 ): Promise<CommandOutcome | number> {
   const backupModule = await import('../../backup/index.js');
-  const keyProblem = checkNoInlinePrivateKey();
-  if (keyProblem !== '') throw new UsageError(keyProblem);
-  exportDecryptionKey(options.backupIdentity ?? '');
+  useDecryptionKey(options.backupIdentity);
   if (options.restore === true && options.all !== true) return runTestRestore(location, options);
   const target = await backupModule.openTargetAt(location).catch((error: unknown) => {
-    throw error instanceof backupModule.InvalidTargetError
-      ? new UsageError(error.message, { cause: error })
-      : error;
+    if (!(error instanceof backupModule.InvalidTargetError)) throw error;
+    throw new UsageError(error.message, { cause: error });
   });
   const { sourceCluster: store = '', backup = '', at, all = false, output } = options;
   const onVerified = (verified: VerifiedBackup) =>
@@ -231,16 +222,8 @@ export async function verifyBackups(
   return options.restore === true ? runTestRestore(location, options) : 'done';
 }
 
-function describeVerified({
-  id,
-  outcome,
-  at,
-  hasLog,
-  keys,
-  bytes,
-  partitions,
-  missingPartitions,
-}: VerifiedBackup): string {
+function describeVerified(verified: VerifiedBackup): string {
+  const { id, outcome, at, hasLog, keys, bytes, partitions, missingPartitions } = verified;
   const size = `${partitions} partitions, ${(bytes / 1e6).toFixed(1)} MB`;
   const encryptedNote = '; all hashes match, but decryption was not tested because no private key was given';
   const contents = keys === null ? size + encryptedNote : `${keys} keys in ${size}`;
@@ -254,12 +237,8 @@ function describeVerified({
 /** Restores the selected recovery point into a temporary cluster, and returns the exit code of the test. */
 async function runTestRestore(location: string, options: VerifyBackupOptions): Promise<number> {
   const { sourceCluster, backup, at, output } = options;
-  const selection = Object.entries({
-    from: location,
-    'source-cluster': sourceCluster,
-    backup,
-    at: at === undefined ? at : new Date(at).toISOString(),
-  })
+  const time = at === undefined ? undefined : new Date(at).toISOString();
+  const selection = Object.entries({ from: location, 'source-cluster': sourceCluster, backup, at: time })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name}=${value}`);
   const command = [process.execPath, testProgram, ...selection, ...(output === 'json' ? ['--json'] : [])];
@@ -267,38 +246,29 @@ async function runTestRestore(location: string, options: VerifyBackupOptions): P
 }
 
 /** Registers `backup`. */
-export function addBackupCommand(program: Command, run: CommandRunner): void {
+export function addBackupCommand(program: Command, action: ActionFactory): void {
   program
     .command('backup')
     .description('create a consistent full backup of the cluster')
     .option('--to <DIR>', "directory on the cluster's host (default: the cluster's --backup-target)")
     .option('--controller <URL>', sharedHelp.controller)
-    .action((_options, command: Command) =>
-      run(false, () => backup(command.optsWithGlobals<BackupCommandOptions>())),
-    );
+    .action(action('read', backup));
 }
 
 /** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */
-async function printNewKeyPair({ output }: ConnectionOptions): Promise<CommandOutcome> {
+async function printNewKeyPair(options: ConnectionOptions): Promise<CommandOutcome> {
   const { generateAgeKeyPair } = await import('../../platform/age-encryption.js');
   const pair = await generateAgeKeyPair();
-  if (output === 'json') {
-    await writeJson(pair);
-    return 'done';
-  }
-  await writeData(`# public key: ${pair.recipient}\n${pair.identity}\n`);
-  printNotice(
-    `store the private key outside the cluster, and encrypt backups to this public key: ${pair.recipient}`,
-  );
+  await writeResult(options, pair, `# public key: ${pair.recipient}\n${pair.identity}\n`);
+  const advice = 'store the private key outside the cluster, and encrypt backups to this public key';
+  if (options.output !== 'json') printNotice(`${advice}: ${pair.recipient}`);
   return 'done';
 }
 
 /** Registers `backup-keygen`. */
-export function addBackupKeygenCommand(program: Command, run: CommandRunner): void {
+export function addBackupKeygenCommand(program: Command, action: ActionFactory): void {
   program
     .command('backup-keygen')
     .description('generate an age key pair for backup encryption')
-    .action((_options, command: Command) =>
-      run(false, () => printNewKeyPair(command.optsWithGlobals<ConnectionOptions>())),
-    );
+    .action(action('read', printNewKeyPair));
 }

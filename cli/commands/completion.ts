@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { flagNames } from '../../platform/configuration/setting-name.js';
 import { UsageError } from '../exit-codes.js';
 import { writeData } from '../output.js';
-import type { CommandRunner } from './definition.js';
+import type { ActionFactory } from './definition.js';
 
 const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */
@@ -107,19 +107,18 @@ compdef _kvorum kvorum
 }
 
 /** Registers `completion` and the hidden command that serves kubectl's completion requests. */
-export function addCompletionCommands(program: Command, run: CommandRunner): void {
-  const print = (text: () => string | Promise<string>) =>
-    run(false, async () => {
-      await writeData(await text());
-      return 'done';
-    });
+export function addCompletionCommands(program: Command, action: ActionFactory): void {
+  const print = async (text: string) => {
+    await writeData(text);
+    return 'done' as const;
+  };
   program
     .command('completion')
     .description('print a shell completion script; use it with: source <(kvorum completion bash)')
     .argument('<SHELL>', shells.join(' or '))
-    .action((shell: string) => print(() => completionScript(program, shell)));
+    .action(action('read', async (shell: string) => print(await completionScript(program, shell))));
   program
     .command(completionCommandName, { hidden: true })
     .argument('[WORDS...]')
-    .action((words: string[]) => print(() => kubectlCompletion(program, words)));
+    .action(action('read', (words: string[]) => print(kubectlCompletion(program, words))));
 }

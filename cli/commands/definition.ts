@@ -1,13 +1,19 @@
 /** Types, argument parsers and help texts that the command definitions share. */
-import { InvalidArgumentError } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs, parseInteger, SettingError } from '../../platform/configuration/setting.js';
 import type { CommandOutcome } from '../exit-codes.js';
 
 /**
- * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A
- * numeric result is the exit code of a child process.
+ * Implements a command. It receives the command's arguments, followed by its options, including the global
+ * ones. A numeric result is the exit code of a child process.
  */
-export type CommandRunner = (isWrite: boolean, work: () => Promise<CommandOutcome | number>) => Promise<void>;
+type CommandHandler = (...parameters: never[]) => Promise<CommandOutcome | number>;
+
+/**
+ * Returns the commander action that runs `handler`. With `write`, an unexpected failure of the command may
+ * have changed data, which the exit code then reports.
+ */
+export type ActionFactory = (access: 'read' | 'write', handler: CommandHandler) => () => Promise<void>;
 
 /** Help texts of the arguments and options that several commands have. */
 export const sharedHelp = {
@@ -28,6 +34,18 @@ export const sharedHelp = {
 export function parseDuration(text: string): number {
   if (/^\d+$/.test(text)) throw new InvalidArgumentError(`A unit is required: ${text}s or ${text}ms.`);
   return asArgument(() => parseDurationMs(text, { min: 1, max: 2 ** 31 - 1 }));
+}
+
+/** Returns an option that takes a duration and has a default, such as `15s`. Its value is in milliseconds. */
+export function durationOption(flags: string, description: string, defaultText: string): Option {
+  return new Option(flags, description)
+    .argParser(parseDuration)
+    .default(parseDuration(defaultText), defaultText);
+}
+
+/** Converts an optional duration from milliseconds to seconds, the unit of the client's TTLs and delays. */
+export function toSeconds(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : ms / 1_000;
 }
 
 /** Parses an ISO 8601 timestamp with a time zone into Unix milliseconds. */

@@ -14,7 +14,7 @@ import { runWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelp, type CommandRunner } from './definition.js';
+import { parseDuration, sharedHelp, toSeconds, type ActionFactory } from './definition.js';
 
 interface HistoryCommandOptions extends ArchiveOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */
@@ -55,18 +55,14 @@ async function undo(key: string, options: UndoCommandOptions): Promise<CommandOu
   const validKey = validateArgumentText(key);
   const result = await runWrite(() => undoWithArchive(validKey, options));
   if (options.output === 'json') await writeJson(result);
-  else
-    printNotice(
-      result.restored === undefined
-        ? 'deleted the key, which did not exist in the earlier version'
-        : `restored version ${result.restored}`,
-    );
+  else if (result.restored !== undefined) printNotice(`restored version ${result.restored}`);
+  else printNotice('deleted the key, which did not exist in the earlier version');
   return 'done';
 }
 
 async function undoWithArchive(key: string, options: UndoCommandOptions): Promise<UndoResult> {
   const { to, archive } = options;
-  const expiry = { ttl: options.ttl === undefined ? undefined : options.ttl / 1_000, owner: options.owner };
+  const expiry = { ttl: toSeconds(options.ttl), owner: options.owner };
   try {
     return await undoChange(createClient(options), key, { to, ...expiry });
   } catch (error) {
@@ -86,7 +82,7 @@ async function undoWithArchive(key: string, options: UndoCommandOptions): Promis
 }
 
 /** Registers `history` and `undo`. */
-export function addHistoryCommands(program: Command, run: CommandRunner): void {
+export function addHistoryCommands(program: Command, action: ActionFactory): void {
   const archiveHelp = 'backup target from whose log archive compacted versions are read';
   program
     .command('history')
@@ -94,9 +90,7 @@ export function addHistoryCommands(program: Command, run: CommandRunner): void {
     .argument('<KEY>', sharedHelp.key)
     .option('--archive <TARGET>', archiveHelp)
     .option('--source-cluster <ID>', sharedHelp.sourceCluster)
-    .action((key: string, _options, command: Command) =>
-      run(false, () => history(key, command.optsWithGlobals<HistoryCommandOptions>())),
-    );
+    .action(action('read', history));
   program
     .command('undo')
     .description('revert the latest write or deletion of a key')
@@ -110,7 +104,5 @@ export function addHistoryCommands(program: Command, run: CommandRunner): void {
     .addOption(new Option('--owner <KEY>', 'owner key of the restored value').conflicts('ttl'))
     .option('--archive <TARGET>', archiveHelp)
     .option('--source-cluster <ID>', sharedHelp.sourceCluster)
-    .action((key: string, _options, command: Command) =>
-      run(true, () => undo(key, command.optsWithGlobals<UndoCommandOptions>())),
-    );
+    .action(action('write', undo));
 }

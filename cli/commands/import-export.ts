@@ -18,7 +18,7 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { isBackupTarget, verifyBackups, type VerifyBackupOptions } from './backup.js';
-import { parseTimestamp, sharedHelp, type CommandRunner } from './definition.js';
+import { parseTimestamp, sharedHelp, type ActionFactory } from './definition.js';
 
 interface ExportCommandOptions extends ConnectionOptions {
   omitExpiring?: true;
@@ -28,7 +28,7 @@ interface ImportCommandOptions extends ConnectionOptions {
   partial?: true;
 }
 
-interface VerifyCommandOptions extends ImportCommandOptions {
+interface VerifyCommandOptions extends ImportCommandOptions, VerifyBackupOptions {
   live?: true;
 }
 
@@ -48,10 +48,8 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
   try {
     await verifyExport(spool.record(readInput(name)), { partial });
     const timeoutMs = await bulkRequestTimeoutMs(options);
-    await reportImport(
-      await importKeys(createClient(options), spool.replay(), { partial, timeoutMs }),
-      options,
-    );
+    const result = await importKeys(createClient(options), spool.replay(), { partial, timeoutMs });
+    await reportImport(result, options);
     return 'done';
   } catch (error) {
     if (!isInvalidExport(error)) throw error;
@@ -78,8 +76,12 @@ const differenceTexts: Record<Difference, string> = {
   permanent: 'has no TTL or owner in the cluster',
 };
 
-/** Validates a file. With `--live`, also compares it with the cluster. */
-async function runVerify(name: string, options: VerifyCommandOptions): Promise<CommandOutcome> {
+function verify(source: string, options: VerifyCommandOptions): Promise<CommandOutcome | number> {
+  return isBackupTarget(source) ? verifyBackups(source, options) : verifyFile(source, options);
+}
+
+/** Validates an export file. With `--live`, also compares it with the cluster. */
+async function verifyFile(name: string, options: VerifyCommandOptions): Promise<CommandOutcome> {
   const live = options.live && {
     against: createClient(options),
     timeoutMs: await bulkRequestTimeoutMs(options),
@@ -109,24 +111,20 @@ function isInvalidExport(error: unknown): error is InvalidRequestError {
 }
 
 /** Registers `export`, `import` and `verify`. */
-export function addImportExportCommands(program: Command, run: CommandRunner): void {
+export function addImportExportCommands(program: Command, action: ActionFactory): void {
   const partialHelp = 'accept a file that lacks the final line of an export';
   program
     .command('export')
     .description('write keys, values and expiry times to stdout, one key per line')
     .argument('[PREFIX]', sharedHelp.prefix, '')
     .option('--omit-expiring', 'omit keys with a TTL and dependent keys')
-    .action((prefix: string, _options, command: Command) =>
-      run(false, () => runExport(prefix, command.optsWithGlobals<ExportCommandOptions>())),
-    );
+    .action(action('read', runExport));
   program
     .command('import')
     .description('import keys from an export file; an invalid or truncated file is rejected')
     .argument('<FILE>', 'export file, or - for stdin')
     .option('--partial', partialHelp)
-    .action((file: string, _options, command: Command) =>
-      run(true, () => runImport(file, command.optsWithGlobals<ImportCommandOptions>())),
-    );
+    .action(action('write', runImport));
   program
     .command('verify')
     .description('check that an export is complete, or that a restore from a backup target would succeed')
@@ -141,11 +139,5 @@ export function addImportExportCommands(program: Command, run: CommandRunner): v
     .option('--at <TIMESTAMP>', 'check the recovery point of this time (default: the latest)', parseTimestamp)
     .option('--restore', 'also run a test restore into a temporary cluster')
     .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
-    .action((source: string, _options, command: Command) =>
-      run(false, () =>
-        isBackupTarget(source)
-          ? verifyBackups(source, command.optsWithGlobals<VerifyBackupOptions>())
-          : runVerify(source, command.optsWithGlobals<VerifyCommandOptions>()),
-      ),
-    );
+    .action(action('read', verify));
 }

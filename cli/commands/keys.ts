@@ -2,10 +2,11 @@
 import { Option, type Command } from 'commander';
 import { deleteKeys, type Entry } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { withSlowNotice, printNotice, writeData, writeJson } from '../output.js';
+import { withSlowNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
-import { parseDuration, sharedHelp, type CommandRunner } from './definition.js';
+import { parseDuration, sharedHelp, type ActionFactory } from './definition.js';
+import { valueFields } from '../../platform/value-fields.js';
 
 interface PutCommandOptions extends ConnectionOptions {
   ifAbsent?: boolean;
@@ -77,8 +78,7 @@ async function rm(key: string, options: RmCommandOptions): Promise<CommandOutcom
 
 async function rmAll(prefix: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const deleted = await runWrite(() => deleteKeys(createClient(options), { prefix }));
-  if (options.output === 'json') await writeJson({ deleted });
-  else await writeData(`${deleted}\n`);
+  await writeResult(options, { deleted }, `${deleted}\n`);
   return deleted === 0 ? 'no' : 'done';
 }
 
@@ -93,12 +93,7 @@ function reportMissingKey(key: string, version?: string): CommandOutcome {
  * confused.
  */
 export function entryToJson({ key, value, version }: Entry<Uint8Array>): object {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
-    return { key, value: text, version };
-  } catch {
-    return { key, valueBase64: Buffer.from(value).toString('base64'), version };
-  }
+  return { key, ...valueFields(value), version };
 }
 
 /**
@@ -119,19 +114,16 @@ export async function runWrite<Result>(write: () => Promise<Result>): Promise<Re
 }
 
 /** Registers `get`, `put` and `rm`. */
-export function addKeyCommands(program: Command, run: CommandRunner): void {
+export function addKeyCommands(program: Command, action: ActionFactory): void {
   const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
+  const atVersionHelp = 'print the value of this version, as listed by `history` (default: the latest)';
+  const ownerHelp = 'delete the key when this owner key expires or is deleted; both need the same {tag}';
   program
     .command('get')
     .description('print the value of a key, byte for byte')
     .argument('<KEY>', sharedHelp.key)
-    .option(
-      '--at-version <VERSION>',
-      'print the value of this version, as listed by `history` (default: the latest)',
-    )
-    .action((key: string, _options, command: Command) =>
-      run(false, () => get(key, command.optsWithGlobals<GetCommandOptions>())),
-    );
+    .option('--at-version <VERSION>', atVersionHelp)
+    .action(action('read', get));
   program
     .command('put')
     .alias('set')
@@ -145,16 +137,9 @@ export function addKeyCommands(program: Command, run: CommandRunner): void {
       'time to live, such as 30m; "keep" preserves the current expiry time (default: no expiry)',
       (text) => (text === 'keep' ? text : parseDuration(text)),
     )
-    .addOption(
-      new Option(
-        '--owner <KEY>',
-        'delete the key when this owner key expires or is deleted; both need the same {tag}',
-      ).conflicts('ttl'),
-    )
+    .addOption(new Option('--owner <KEY>', ownerHelp).conflicts('ttl'))
     .option('--content-type <TYPE>', sharedHelp.contentType)
-    .action((key: string, value: string | undefined, _options, command: Command) =>
-      run(true, () => put(key, value, command.optsWithGlobals<PutCommandOptions>())),
-    );
+    .action(action('write', put));
   program
     .command('rm')
     .alias('del')
@@ -162,7 +147,5 @@ export function addKeyCommands(program: Command, run: CommandRunner): void {
     .argument('<KEY>', sharedHelp.key)
     .addOption(new Option('--if-match <VERSION>', ifMatchHelp).conflicts('recursive'))
     .option('-r, --recursive', 'delete all keys with the prefix KEY, and print their number')
-    .action((key: string, _options, command: Command) =>
-      run(true, () => rm(key, command.optsWithGlobals<RmCommandOptions>())),
-    );
+    .action(action('write', rm));
 }

@@ -6,10 +6,10 @@ import { requestJson, unwrapCollection } from '../../client/src/transport/json-r
 import { increment, listKeys } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput } from '../input-file.js';
-import { withSlowNotice, writeData, writeJson } from '../output.js';
+import { withSlowNotice, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelp, type CommandRunner } from './definition.js';
+import { parseDuration, sharedHelp, toSeconds, type ActionFactory } from './definition.js';
 
 interface LsOptions extends ConnectionOptions {
   recursive?: true;
@@ -26,27 +26,23 @@ interface IncrOptions extends ConnectionOptions {
 
 /** Prints keys as they arrive, because there may be millions. */
 async function ls(prefix: string, options: LsOptions): Promise<CommandOutcome> {
-  const { output, recursive = false, long = false, reverse } = options;
+  const { recursive = false, long = false, reverse } = options;
   const delimiter = recursive ? undefined : '/';
-  for await (const row of listKeys(createClient(options), {
-    prefix: validateArgumentText(prefix),
-    delimiter,
-    reverse,
-  })) {
+  const store = createClient(options);
+  for await (const row of listKeys(store, { prefix: validateArgumentText(prefix), delimiter, reverse })) {
     const { key, version } = row;
-    if (output === 'json') await writeJson(version === undefined ? { prefix: key } : row);
-    else await writeData(long ? `${(version ?? '').padEnd(20)}  ${key}\n` : `${key}\n`);
+    const line = long ? `${(version ?? '').padEnd(20)}  ${key}\n` : `${key}\n`;
+    await writeResult(options, version === undefined ? { prefix: key } : row, line);
   }
   return 'done';
 }
 
 async function incr(key: string, by: number, options: IncrOptions): Promise<CommandOutcome> {
-  const { min, max, output } = options;
-  const ttl = options.ttl === undefined ? undefined : options.ttl / 1_000;
+  const { min, max } = options;
+  const ttl = toSeconds(options.ttl);
   const validKey = validateArgumentText(key);
   const value = await withSlowNotice(() => increment(createClient(options), validKey, by, { min, max, ttl }));
-  if (output === 'json') await writeJson({ key, value });
-  else await writeData(`${value}\n`);
+  await writeResult(options, { key, value }, `${value}\n`);
   return 'done';
 }
 
@@ -54,9 +50,8 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
 async function txn(file: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const content = parseJsonObject(await readText(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
-  await writeJson(
-    await withSlowNotice(() => requestJson<object>(unwrapCollection(createClient(options)), call)),
-  );
+  const store = unwrapCollection(createClient(options));
+  await writeJson(await withSlowNotice(() => requestJson<object>(store, call)));
   return 'done';
 }
 
@@ -77,7 +72,7 @@ function parseJsonObject(source: string, file: string): object {
 }
 
 /** Registers `ls`, `incr` and `txn`. */
-export function addMultiKeyCommands(program: Command, run: CommandRunner): void {
+export function addMultiKeyCommands(program: Command, action: ActionFactory): void {
   program
     .command('ls')
     .alias('keys')
@@ -86,9 +81,7 @@ export function addMultiKeyCommands(program: Command, run: CommandRunner): void 
     .option('-r, --recursive', 'list all keys with the prefix, without grouping')
     .option('-l, --long', 'also print versions')
     .option('--reverse', 'list in descending order')
-    .action((prefix: string, _options, command: Command) =>
-      run(false, () => ls(prefix, command.optsWithGlobals<LsOptions>())),
-    );
+    .action(action('read', ls));
   program
     .command('incr')
     .description('atomically increment a counter, and print its new value')
@@ -101,16 +94,12 @@ export function addMultiKeyCommands(program: Command, run: CommandRunner): void 
       'time to live if the counter is created, such as 60s (default: no expiry)',
       parseDuration,
     )
-    .action((key: string, by: number, _options, command: Command) =>
-      run(true, () => incr(key, by, command.optsWithGlobals<IncrOptions>())),
-    );
+    .action(action('write', incr));
   program
     .command('txn')
     .description('run an atomic transaction on keys with the same {tag}')
     .argument('<FILE>', 'JSON file with the request body of /v1/txn, or - for stdin')
-    .action((file: string, _options, command: Command) =>
-      run(true, () => txn(file, command.optsWithGlobals<ConnectionOptions>())),
-    );
+    .action(action('write', txn));
 }
 
 function parseSignedInteger(text: string): number {

@@ -1,11 +1,18 @@
 /** The queue commands: `enqueue`, `consume`, `dead-letters` and `redrive`. */
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 import * as client from '../../client/src/index.js';
 import { runCommand } from '../subprocess.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { checkContentType, entryToJson, runWrite } from './keys.js';
-import { printNotice, writeData, writeJson } from '../output.js';
-import { integerUpTo, parseDuration, sharedHelp, type CommandRunner } from './definition.js';
+import { printNotice, writeData, writeJson, writeResult } from '../output.js';
+import {
+  integerUpTo,
+  parseDuration,
+  sharedHelp,
+  durationOption,
+  toSeconds,
+  type ActionFactory,
+} from './definition.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
 
@@ -24,11 +31,10 @@ interface ConsumeOptions extends ConnectionOptions {
   untilEmpty?: true;
 }
 
-const defaultClaimMs = 30_000;
 const queueHelp = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
 
 /** Registers the queue commands. */
-export function addQueueCommands(program: Command, run: CommandRunner): void {
+export function addQueueCommands(program: Command, action: ActionFactory): void {
   program
     .command('enqueue')
     .description('add a job to the end of a queue, and print its key')
@@ -40,9 +46,7 @@ export function addQueueCommands(program: Command, run: CommandRunner): void {
       'time before the job can be claimed, such as 10m (default: none)',
       parseDuration,
     )
-    .action((queue: string, value: string | undefined, _options, command: Command) =>
-      run(true, () => enqueue(queue, value, command.optsWithGlobals<EnqueueOptions>())),
-    );
+    .action(action('write', enqueue));
   program
     .command('consume')
     .description('run a command for each job of a queue, oldest first')
@@ -51,11 +55,7 @@ export function addQueueCommands(program: Command, run: CommandRunner): void {
       '<COMMAND...>',
       'command to run, after --; receives the job on stdin, and KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
     )
-    .addOption(
-      new Option('--ttl <TIME>', 'time until a job is delivered again if this host dies')
-        .argParser(parseDuration)
-        .default(defaultClaimMs, '30s'),
-    )
+    .addOption(durationOption('--ttl <TIME>', 'time until a job is delivered again if this host dies', '30s'))
     .option(
       '--max-attempts <N>',
       'attempts before a job is dead-lettered; 0 for no limit (default: 5)',
@@ -68,28 +68,18 @@ export function addQueueCommands(program: Command, run: CommandRunner): void {
     )
     .option('--max-retry-after <TIME>', 'maximum delay before a retry (default: 15m)', parseDuration)
     .option('--until-empty', 'exit when no jobs are left; the exit code is 1 if jobs failed')
-    .action((queue: string, words: string[], _options, command: Command) =>
-      run(true, () => consume(queue, words, command.optsWithGlobals<ConsumeOptions>())),
-    );
+    .action(action('write', consume));
   program
     .command('dead-letters')
     .description('list the keys of dead-lettered jobs; -o json adds their values')
     .argument('<QUEUE>', queueHelp)
-    .action((queue: string, _options, command: Command) =>
-      run(false, () => listDeadLetters(queue, command.optsWithGlobals<ConnectionOptions>())),
-    );
+    .action(action('read', listDeadLetters));
   program
     .command('redrive')
     .description('move dead-lettered jobs back to their queue')
     .argument('<QUEUE>', queueHelp)
     .argument('[KEY]', 'key of the job, as listed by `dead-letters` (default: all)')
-    .action((queue: string, key: string | undefined, _options, command: Command) =>
-      run(true, () => redrive(queue, key, command.optsWithGlobals<ConnectionOptions>())),
-    );
-}
-
-function seconds(ms: number | undefined): number | undefined {
-  return ms === undefined ? undefined : ms / 1_000;
+    .action(action('write', redrive));
 }
 
 async function enqueue(
@@ -101,11 +91,9 @@ async function enqueue(
   const validKey = validateArgumentText(queue);
   const { bytes, contentType } = await readValue(source);
   const store = createClient(options, options.contentType ?? contentType);
-  const result = await runWrite(() =>
-    client.enqueue(store, validKey, bytes, { delay: seconds(options.delay) }),
-  );
-  if (options.output === 'json') await writeJson(result);
-  else await writeData(`${result.key}\n`);
+  const delay = toSeconds(options.delay);
+  const result = await runWrite(() => client.enqueue(store, validKey, bytes, { delay }));
+  await writeResult(options, result, `${result.key}\n`);
   return 'done';
 }
 
@@ -158,10 +146,10 @@ async function consume(
     } else printNotice(message);
   };
   await client.consume(store, validateArgumentText(queue), runJob, {
-    ttl: seconds(options.ttl),
+    ttl: toSeconds(options.ttl),
     maxAttempts: options.maxAttempts,
-    retryAfter: seconds(options.retryAfter),
-    maxRetryAfter: seconds(options.maxRetryAfter),
+    retryAfter: toSeconds(options.retryAfter),
+    maxRetryAfter: toSeconds(options.maxRetryAfter),
     untilEmpty: options.untilEmpty,
     signal: stopping.signal,
     onError,

@@ -6,13 +6,9 @@ import { tmpdir } from 'node:os';
 import { Option, type Command } from 'commander';
 import type { BatchResult, KeyRestoreTotals } from '../../backup/index.js';
 import { importKeys, KvorumError, UnknownOutcomeError, type ImportResult } from '../../client/src/index.js';
-import {
-  checkNoInlinePrivateKey,
-  exportDecryptionKey,
-} from '../../platform/configuration/backup-identity-setting.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { formatRestoreSummary } from '../../platform/restore-summary.js';
-import { runningClusterId, defaultBackupTarget } from './backup.js';
+import { runningClusterId, defaultBackupTarget, useDecryptionKey } from './backup.js';
 import { findController, isLoopback } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
@@ -22,7 +18,7 @@ import {
   type ConnectionOptions,
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseTimestamp, sharedHelp, type CommandRunner } from './definition.js';
+import { parseTimestamp, sharedHelp, type ActionFactory } from './definition.js';
 
 interface RestoreKeysOptions extends ConnectionOptions {
   from?: string;
@@ -41,35 +37,27 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
       `specify a key prefix, such as users/ or '' for all keys, or use --data-dir to restore into a new cluster`,
     );
   const backupModule = await import('../../backup/index.js');
-  const keyProblem = checkNoInlinePrivateKey();
-  if (keyProblem !== '') throw new UsageError(keyProblem);
-  exportDecryptionKey(options.backupIdentity ?? '');
+  useDecryptionKey(options.backupIdentity);
   const from = options.from ?? (await findBackupTarget(options));
   const { at: atMs = null, backup = '', sourceCluster: store = '', onConflict, dryRun, output } = options;
   const destination = createClient(options);
   const defaultStore = store === '' ? await runningClusterId(options) : '';
   const selection = { target: from, store, defaultStore, backup, atMs, prefix: validateArgumentText(prefix) };
-  const task = {
-    ...selection,
-    skipPartitions: 0,
-    verifyFirst: true,
-    workDirectory: createPrivateDirectory(tmpdir(), 'kvorum-keys-'),
-  };
+  const workDirectory = createPrivateDirectory(tmpdir(), 'kvorum-keys-');
+  const task = { ...selection, skipPartitions: 0, verifyFirst: true, workDirectory };
   let written = 0;
   try {
     const source = await backupModule.KeySource.open(task, () => Date.now());
     const { id, clusterId, instantMs, partitions } = source.found;
     const instant = instantMs === null ? null : new Date(instantMs).toISOString();
     const timeoutMs = await bulkRequestTimeoutMs(options);
-    printNotice(
-      `restoring from backup ${id}: ${instant === null ? 'no consistent recovery point' : `recovery point ${instant}`} (cluster ${clusterId})`,
-    );
+    const point = instant === null ? 'no consistent recovery point' : `recovery point ${instant}`;
+    printNotice(`restoring from backup ${id}: ${point} (cluster ${clusterId})`);
     const totals = await backupModule.restoreKeys(source.batches(), {
       async write(rows) {
         const lines = rows.map((row) => `${JSON.stringify(row)}\n`);
-        return toBatchResult(
-          await importKeys(destination, lines, { partial: true, onConflict, dryRun, timeoutMs }),
-        );
+        const result = await importKeys(destination, lines, { partial: true, onConflict, dryRun, timeoutMs });
+        return toBatchResult(result);
       },
       onProgress({ counts }, done) {
         if (dryRun !== true) written = counts.created + counts.replaced;
@@ -110,16 +98,9 @@ function toBatchResult(result: ImportResult): BatchResult {
 
 /** Returns the totals with the field names of an import result. */
 function toJson({ counts, samples }: KeyRestoreTotals): object {
-  const {
-    created,
-    replaced,
-    equal: unchanged,
-    kept: skipped,
-    ownerless: ownerMissing,
-    ended: expired,
-  } = counts;
+  const { created, replaced, equal: unchanged, kept: skipped, ownerless: ownerMissing } = counts;
   const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
-  return { created, replaced, unchanged, skipped, ownerMissing, expired, sampleKeys };
+  return { created, replaced, unchanged, skipped, ownerMissing, expired: counts.ended, sampleKeys };
 }
 
 /** Returns the error for a restore that failed after it had written keys. */
@@ -128,11 +109,8 @@ function interruptedRestoreError(cause: Error, code: string, written: number): E
   return new UnknownOutcomeError(message, { code, applied: 'unknown', cause });
 }
 
-function printSummary(
-  { counts, samples }: KeyRestoreTotals,
-  prefix: string,
-  options: RestoreKeysOptions,
-): CommandOutcome {
+function printSummary(totals: KeyRestoreTotals, prefix: string, options: RestoreKeysOptions): CommandOutcome {
+  const { counts, samples } = totals;
   const { dryRun = false, onConflict } = options;
   const changed = [...samples.created, ...samples.replaced];
   const texts = formatRestoreSummary(counts, { changed, kept: samples.kept }, dryRun);
@@ -159,7 +137,7 @@ To restore a whole backup into a new local cluster:
     --replication-factor <N>    number of replicas per partition (default: one per worker, up to 3)`;
 
 /** Registers `restore`. With `--data-dir`, `main.ts` passes the command to the launcher instead. */
-export function addRestoreCommand(program: Command, run: CommandRunner): void {
+export function addRestoreCommand(program: Command, action: ActionFactory): void {
   program
     .command('restore')
     .description('restore keys from a backup; with --data-dir, restore a whole cluster')
@@ -183,7 +161,5 @@ export function addRestoreCommand(program: Command, run: CommandRunner): void {
     .option('--source-cluster <ID>', sharedHelp.sourceCluster)
     .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
     .addHelpText('after', fullRestoreHelp)
-    .action((prefix: string | undefined, _options, command: Command) =>
-      run(true, () => restoreKeys(prefix, command.optsWithGlobals<RestoreKeysOptions>())),
-    );
+    .action(action('write', restoreKeys));
 }

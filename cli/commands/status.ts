@@ -16,7 +16,6 @@ import {
   type RestartSafetyResponse,
   type StatusResponse,
 } from '../diagnostics.js';
-import type { ClusterConnection } from '../connection/kubernetes/cluster-discovery.js';
 import { formatTable, writeData, writeJson } from '../output.js';
 import {
   resolveEndpoints,
@@ -27,7 +26,7 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { fetchControllerStatus, fetchStatus } from '../connection/status-client.js';
-import { sharedHelp, type CommandRunner } from './definition.js';
+import { sharedHelp, type ActionFactory } from './definition.js';
 
 const statusPath = '/v1/status';
 
@@ -39,18 +38,16 @@ async function status(options: ControllerOptions): Promise<CommandOutcome> {
     await writeJson({ ...view, findings, ...known });
   } else {
     const safe = new Map(restarts?.workers.map((worker) => [worker.id, worker.safe ? 'safe' : 'unsafe']));
-    const rows = view.workers.map(({ id, url, state, primaries, replicas }) => [
-      ...[id, url, state],
-      ...[String(primaries), String(replicas), safe.get(id) ?? ''],
-    ]);
+    const rows = view.workers.map(({ id, url, state, primaries, replicas }) =>
+      [id, url, state, primaries, replicas, safe.get(id) ?? ''].map(String),
+    );
     const titles = ['WORKER', 'URL', 'STATE', 'PRIMARIES', 'REPLICAS', restarts === null ? '' : 'RESTART'];
     const { backup } = restarts ?? {};
     const backupLine = backup?.state === 'good' ? `${backup.message}\n` : '';
     const summary = restarts === null ? '' : `\n${restarts.summary}\n${backupLine}`;
     const table = `${formatTable([titles, ...rows])}${summary}`;
-    await writeData(
-      `${view.message ?? view.phase} (reported by ${view.reportedBy})\n\n${table}${formatDiagnostics(findings)}`,
-    );
+    const heading = `${view.message ?? view.phase} (reported by ${view.reportedBy})`;
+    await writeData(`${heading}\n\n${table}${formatDiagnostics(findings)}`);
   }
   return isClusterAvailable(view) ? 'done' : 'no';
 }
@@ -72,7 +69,7 @@ async function readStatus(options: ControllerOptions): Promise<StatusReport> {
     const controller = normalizeUrl(given);
     try {
       const fetch = createFetch(options);
-      const { view } = await fetchControllerStatus<StatusResponse>([controller], statusPath, timeout, fetch);
+      const view = await fetchControllerStatus<StatusResponse>([controller], statusPath, timeout, fetch);
       const restarts = await readRestarts(() => Promise.resolve([controller]), timeout, fetch);
       return { view, findings: diagnoseStatus(view), restarts };
     } catch (error) {
@@ -81,21 +78,10 @@ async function readStatus(options: ControllerOptions): Promise<StatusReport> {
     }
   }
   const { kubeCluster } = options;
-  const { view } = await fetchStatus<StatusResponse>(
-    resolveEndpoints(options),
-    statusPath,
-    timeout,
-    createFetch(options),
-  );
-  const restarts =
-    kubeCluster === undefined
-      ? null
-      : await readRestarts(kubeCluster.controllers, timeout, kubeCluster.fetch);
-  return {
-    view,
-    findings: [...findings, ...diagnoseStatus(view).map(withClusterFlags(kubeCluster))],
-    restarts,
-  };
+  const view = await fetchWorkerStatus<StatusResponse>(options, statusPath, timeout);
+  const restarts = kubeCluster && (await readRestarts(kubeCluster.controllers, timeout, kubeCluster.fetch));
+  findings.push(...withClusterFlags(diagnoseStatus(view), options));
+  return { view, findings, restarts: restarts ?? null };
 }
 
 /** Reads the restart safety report, trying each controller because only the active one serves it. */
@@ -105,7 +91,7 @@ async function readRestarts(
   fetch?: AgentFetch,
 ): Promise<RestartSafetyResponse | null> {
   const read = async (path: string) =>
-    (await fetchControllerStatus<RestartSafetyResponse>(await controllers(), path, timeout, fetch)).view;
+    fetchControllerStatus<RestartSafetyResponse>(await controllers(), path, timeout, fetch);
   try {
     return await read('/v1/restart-safety').catch((error: unknown) => {
       // The path of release 0.2.0.
@@ -121,14 +107,8 @@ async function readRestarts(
 
 async function explain(key: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const target = `/v1/explain?key=${encodeURIComponent(validateArgumentText(key))}`;
-  const { kubeCluster, timeout } = options;
-  const { view } = await fetchStatus<ExplainResponse>(
-    resolveEndpoints(options),
-    target,
-    timeout,
-    createFetch(options),
-  );
-  const findings = diagnoseKey(view).map(withClusterFlags(kubeCluster));
+  const view = await fetchWorkerStatus<ExplainResponse>(options, target, options.timeout);
+  const findings = withClusterFlags(diagnoseKey(view), options);
   if (options.output === 'json') {
     await writeJson({ ...view, findings });
   } else {
@@ -143,37 +123,32 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
   return isWritable(view) ? 'done' : 'no';
 }
 
-/** Returns a function that adapts a finding's suggested command to target the same cluster. */
-function withClusterFlags(kubeCluster: ClusterConnection | undefined): (finding: Diagnostic) => Diagnostic {
-  return (finding) =>
-    kubeCluster === undefined
-      ? finding
-      : { ...finding, nextStep: kubeCluster.addSelectionFlags(finding.nextStep) };
+function fetchWorkerStatus<View>(options: ConnectionOptions, path: string, timeoutMs: number): Promise<View> {
+  return fetchStatus(resolveEndpoints(options), path, timeoutMs, createFetch(options));
+}
+
+/** Adapts the suggested command of each finding, so that it targets the same Kubernetes cluster. */
+function withClusterFlags(findings: Diagnostic[], { kubeCluster }: ConnectionOptions): Diagnostic[] {
+  if (kubeCluster === undefined) return findings;
+  return findings.map((one) => ({ ...one, nextStep: kubeCluster.addSelectionFlags(one.nextStep) }));
 }
 
 function formatDiagnostics(findings: readonly Diagnostic[]): string {
-  return findings
-    .map(
-      ({ problem, waitingFor, nextStep }) =>
-        `\nproblem:     ${problem}\nwaiting for: ${waitingFor}\nnext step:   ${nextStep}\n`,
-    )
-    .join('');
+  const format = ({ problem, waitingFor, nextStep }: Diagnostic) =>
+    `\nproblem:     ${problem}\nwaiting for: ${waitingFor}\nnext step:   ${nextStep}\n`;
+  return findings.map(format).join('');
 }
 
 /** Registers `status` and `explain`. */
-export function addStatusCommands(program: Command, run: CommandRunner): void {
+export function addStatusCommands(program: Command, action: ActionFactory): void {
   program
     .command('status')
     .description('show the health of the cluster, and suggest a next step for each problem')
     .option('--controller <URL>', 'URL of the controller (default: localhost:7400 for the local cluster)')
-    .action((_options, command: Command) =>
-      run(false, () => status(command.optsWithGlobals<ControllerOptions>())),
-    );
+    .action(action('read', status));
   program
     .command('explain')
     .description('show the partition, replicas and availability of a key')
     .argument('<KEY>', sharedHelp.key)
-    .action((key: string, _options, command: Command) =>
-      run(false, () => explain(key, command.optsWithGlobals<ConnectionOptions>())),
-    );
+    .action(action('read', explain));
 }

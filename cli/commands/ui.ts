@@ -6,11 +6,11 @@ import type { Command } from 'commander';
 import { AccessError } from '../../client/src/index.js';
 import { findController, type ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { printNotice, writeData, writeJson } from '../output.js';
+import { printNotice, writeResult } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
 import { resolveEndpoints, createFetch, readToken } from '../connection/connection-options.js';
 import { directFetch, fetchStatus } from '../connection/status-client.js';
-import { integerUpTo, sharedHelp, type CommandRunner } from './definition.js';
+import { integerUpTo, sharedHelp, type ActionFactory } from './definition.js';
 
 interface UiOptions extends ControllerOptions {
   port?: number;
@@ -22,7 +22,10 @@ async function ui(options: UiOptions): Promise<CommandOutcome> {
   const { kubeCluster, timeout, port = 0 } = options;
   const workers = resolveEndpoints(options);
   const fetch = createFetch(options) ?? directFetch;
-  await checkReachable(workers, timeout, fetch);
+  // Check that the cluster is reachable. An authentication error is accepted: the UI prompts for a token.
+  await fetchStatus(workers, '/v1/whoami', timeout, fetch).catch((error: unknown) => {
+    if (!(error instanceof AccessError)) throw error;
+  });
   const controller = await findController(options);
   const local = controller === null ? [] : [controller];
   const controllers = kubeCluster?.controllers ?? (() => Promise.resolve(local));
@@ -31,27 +34,10 @@ async function ui(options: UiOptions): Promise<CommandOutcome> {
     throw new UsageError(`cannot listen on port ${port}: ${String(cause)}`, { cause });
   });
   const { address } = proxy;
-  if (options.output === 'json') await writeJson({ address });
-  else await writeData(`${address}\n`);
+  await writeResult(options, { address }, `${address}\n`);
   if (options.open) openBrowser(proxy.singleUseAddress);
   printNotice('keep this URL private, because it grants access to the cluster; press Ctrl-C to stop');
   return new Promise(() => undefined);
-}
-
-/**
- * Checks that the cluster is reachable. An authentication error is accepted, because the UI prompts for a
- * token.
- */
-async function checkReachable(
-  workers: readonly string[],
-  timeout: number,
-  fetch: typeof directFetch,
-): Promise<void> {
-  try {
-    await fetchStatus(workers, '/v1/whoami', timeout, fetch);
-  } catch (error) {
-    if (!(error instanceof AccessError)) throw error;
-  }
 }
 
 /** Opens the browser if a display is available. Failures are ignored, because the URL is also printed. */
@@ -70,12 +56,12 @@ function openBrowser(address: string): void {
 }
 
 /** Registers `ui`. */
-export function addUiCommand(program: Command, run: CommandRunner): void {
+export function addUiCommand(program: Command, action: ActionFactory): void {
   program
     .command('ui')
     .description('open the status page and the data browser through a local proxy')
     .option('--controller <URL>', sharedHelp.controller)
     .option('--port <N>', 'local port of the proxy (default: a free port)', integerUpTo(65_535))
     .option('--no-open', 'print the URL without opening a browser')
-    .action((_options, command: Command) => run(false, () => ui(command.optsWithGlobals<UiOptions>())));
+    .action(action('read', ui));
 }

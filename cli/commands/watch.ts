@@ -8,7 +8,7 @@ import { entryToJson } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import type { CommandRunner } from './definition.js';
+import type { ActionFactory } from './definition.js';
 
 interface WatchCommandOptions extends ConnectionOptions {
   syncDir?: string;
@@ -40,7 +40,7 @@ async function watch(
     if (change.type === 'synced') isSynced = true;
     if (change.type === 'reset') isSynced = false;
     // Run the command once after the initial state, and then once per change.
-    if (command.length > 0 && isSynced) await run(command, change);
+    if (command.length > 0 && isSynced) await runForChange(command, change);
   }
   return 'done';
 }
@@ -65,20 +65,18 @@ function formatValue(value: Uint8Array): string {
   }
 }
 
-async function run(command: readonly string[], change: Change<Uint8Array>): Promise<void> {
-  const { type } = change;
+async function runForChange(command: readonly string[], change: Change<Uint8Array>): Promise<void> {
   const keyVariables: Record<string, string> =
     'key' in change ? { KVORUM_KEY: change.key, KVORUM_VERSION: change.version } : {};
-  const { code, receivedSignal } = await runCommand(command, {
-    environment: { KVORUM_CHANGE: type, ...keyVariables },
-  });
+  const environment = { KVORUM_CHANGE: change.type, ...keyVariables };
+  const { code, receivedSignal } = await runCommand(command, { environment });
   // A signal such as Ctrl-C stops the watch as well as the command.
   if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
   if (code !== 0) printNotice(`${command[0]} exited with code ${code}`);
 }
 
 /** Registers `watch`. */
-export function addWatchCommand(program: Command, run: CommandRunner): void {
+export function addWatchCommand(program: Command, action: ActionFactory): void {
   program
     .command('watch')
     .description('print changes, sync them to a directory, or run a command for each')
@@ -89,7 +87,5 @@ export function addWatchCommand(program: Command, run: CommandRunner): void {
     )
     .option('--initial', 'report the existing keys first')
     .option('--sync-dir <DIR>', 'mirror the keys to a dedicated directory, one file per key')
-    .action((prefix: string, words: string[], _options, command: Command) =>
-      run(false, () => watch(prefix, words, command.optsWithGlobals<WatchCommandOptions>())),
-    );
+    .action(action('read', watch));
 }

@@ -53,10 +53,8 @@ export function readToken(): string | undefined {
 }
 
 /** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */
-export function createFetch({
-  kubeCluster,
-  ca = readEnvironment('KVORUM_CA'),
-}: ConnectionOptions): AgentFetch | undefined {
+export function createFetch(options: ConnectionOptions): AgentFetch | undefined {
+  const { kubeCluster, ca = readEnvironment('KVORUM_CA') } = options;
   if (kubeCluster !== undefined) return kubeCluster.fetch;
   return ca === undefined ? undefined : fetchWithCa(ca);
 }

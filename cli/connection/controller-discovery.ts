@@ -3,7 +3,7 @@
  * worker reports an address on its own host, which may belong to a different cluster here, so the controller
  * must list that worker to be accepted.
  */
-import type { AgentFetch } from './http-agent-fetch.js';
+import { getRequest, type AgentFetch } from './http-agent-fetch.js';
 import type { StatusResponse } from '../diagnostics.js';
 import {
   resolveEndpoints,
@@ -39,11 +39,8 @@ export async function findController(options: ControllerOptions): Promise<string
  * Returns the controller URL that a worker reports, replacing a loopback address with the worker's host name.
  */
 async function fetchReportedController(worker: string, fetch: AgentFetch): Promise<string | null> {
-  const request = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
-  const response = await fetch(`${worker}/ui/links.json`, {
-    ...request,
-    signal: AbortSignal.timeout(requestTimeoutMs),
-  });
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  const response = await fetch(`${worker}/ui/links.json`, { ...getRequest, signal });
   const { livePage } = (await response.json()) as { livePage?: unknown };
   if (typeof livePage !== 'string') return null;
   const reported = new URL(livePage);
@@ -54,12 +51,8 @@ async function fetchReportedController(worker: string, fetch: AgentFetch): Promi
 async function isControllerOf(worker: string, controller: string): Promise<boolean> {
   const { port } = new URL(worker);
   try {
-    const { view } = await fetchControllerStatus<StatusResponse>(
-      [controller],
-      '/v1/status',
-      requestTimeoutMs,
-    );
-    return view.workers.some(({ url }) => new URL(url).port === port);
+    const status = await fetchControllerStatus<StatusResponse>([controller], '/v1/status', requestTimeoutMs);
+    return status.workers.some(({ url }) => new URL(url).port === port);
   } catch {
     return false;
   }

@@ -6,14 +6,13 @@ import type { Fetch } from '../../client/src/index.js';
 /** A `fetch` function that resolves to a standard `Response`. */
 export type AgentFetch = (...call: Parameters<Fetch>) => Promise<Response>;
 
+/** The options of an uncached GET request without headers. Add a `signal` to pass them to an `AgentFetch`. */
+export const getRequest = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
+
 const bodilessStatuses = new Set([204, 205, 304]);
 
 /** Request options passed to the function that opens the connection. */
-export interface ConnectionRequest {
-  method: string;
-  headers: Record<string, string>;
-  signal: AbortSignal;
-}
+type ConnectionRequest = Pick<Parameters<Fetch>[1], 'method' | 'headers' | 'signal'>;
 
 /**
  * Creates a `fetch` function.
@@ -40,10 +39,7 @@ export function createAgentFetch(
 
 function toFetchResponse(response: IncomingMessage): Response {
   const { statusCode: status = 0 } = response;
-  const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
-    name,
-    String(value),
-  ]);
+  const headers = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
   if (!bodilessStatuses.has(status)) {
     return new Response(Readable.toWeb(response) as ReadableStream, { status, headers });
   }

@@ -6,14 +6,9 @@ import {
   UnsupportedError,
   type KvorumError,
 } from '../../client/src/index.js';
-import type { AgentFetch } from './http-agent-fetch.js';
+import { getRequest, type AgentFetch } from './http-agent-fetch.js';
 import { readToken } from './connection-options.js';
 import { parseResponse } from './legacy-responses.js';
-
-export interface StatusReadResult<View> {
-  url: string;
-  view: View;
-}
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const maxRequestMs = 3_000;
@@ -27,7 +22,7 @@ export function fetchControllerStatus<View>(
   target: string,
   timeoutMs: number,
   fetch: AgentFetch = directFetch,
-): Promise<StatusReadResult<View>> {
+): Promise<View> {
   return fetchStatus(urls, target, timeoutMs, (url, init) => fetch(url, { ...init, headers: {} }));
 }
 
@@ -37,14 +32,14 @@ export async function fetchStatus<View>(
   target: string,
   timeoutMs: number,
   fetch: AgentFetch = directFetch,
-): Promise<StatusReadResult<View>> {
+): Promise<View> {
   let failure: KvorumError | undefined;
   const deadline = performance.now() + timeoutMs;
   for (const url of urls) {
     const limitMs = Math.ceil(Math.min(maxRequestMs, deadline - performance.now()));
     if (limitMs <= 0) break;
     const result = await requestStatus<View>(fetch, url + target, limitMs);
-    if (!(result instanceof Error)) return { url, view: result };
+    if (!(result instanceof Error)) return result;
     failure = result;
   }
   throw failure ?? new UnavailableError('The request timed out', noResponse);
@@ -65,16 +60,9 @@ async function requestStatus<View>(
   let view: unknown;
   try {
     const signal = AbortSignal.timeout(limitMs);
-    const init = { method: 'GET', headers, signal, redirect: 'manual', cache: 'no-store' } as const;
-    const response = await fetch(url, init);
+    const response = await fetch(url, { ...getRequest, headers, signal });
     status = response.status;
-    view = await response
-      .text()
-      .then(parseResponse)
-      .catch((error: unknown) => {
-        if (error instanceof SyntaxError) return null;
-        throw error;
-      });
+    view = parseIfJson(await response.text());
   } catch (cause) {
     const { message } = ((cause as Error).cause ?? {}) as Partial<Error>;
     if (message === 'bad port') {
@@ -83,15 +71,22 @@ async function requestStatus<View>(
     }
     return new UnavailableError(`No response from ${url}`, { ...noResponse, cause });
   }
-  const { code = 'unexpected-response', detail = 'The response is not from Kvorum.' } = (view ?? {}) as {
-    code?: string;
-    detail?: string;
-  };
+  const problem = (view ?? {}) as { code?: string; detail?: string };
+  const { code = 'unexpected-response', detail = 'The response is not from Kvorum.' } = problem;
   // Status responses contain `reportedBy`, and `/v1/whoami` responses contain `subject`.
   const isStatus = typeof view === 'object' && view !== null && ('reportedBy' in view || 'subject' in view);
   if (status === 200 && isStatus) return view as View;
   const errorOptions = { code, applied: 'nothing' } as const;
   return new (errorClassFor(status, code))(`${detail} (${status} ${code}, at ${url})`, errorOptions);
+}
+
+function parseIfJson(text: string): unknown {
+  try {
+    return parseResponse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
 }
 
 function errorClassFor(status: number, code: string): typeof KvorumError {

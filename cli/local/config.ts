@@ -2,7 +2,6 @@
  * The launcher's settings: the topology of the local cluster, and the limits that it forwards to the
  * processes.
  */
-import { readFileSync } from 'node:fs';
 import { validatePolicyFile } from '../../platform/access/policy-file-watcher.js';
 import {
   accessSettings,
@@ -27,6 +26,7 @@ import { logSettings, observabilitySettings } from '../../platform/configuration
 import { validateTlsSettings, tlsSettings } from '../../platform/configuration/tls-settings.js';
 import { validateCertificateFiles } from '../../platform/tls/server-certificate.js';
 import { readSettings, type StartupSettings } from '../../platform/process-lifecycle.js';
+import { packageVersion } from '../../platform/metrics/process-collector.js';
 
 /** Default offset of the peer ports from the client ports. */
 export const peerPortOffset = 100;
@@ -83,11 +83,9 @@ export const launcherSettings = {
 
 export type LauncherSettingValues = SettingValues<typeof launcherSettings>;
 
-const manifest = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
-
 const program = {
   name: 'kvorum',
-  version: (JSON.parse(manifest) as { version: string }).version,
+  version: packageVersion(),
   commonOptions: [
     'workers',
     'replicationFactor',

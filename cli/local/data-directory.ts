@@ -5,9 +5,8 @@
  *   cluster.json   cluster.key   home.json   launcher.lock   controller/   worker-1/   worker-2/ …   logs/
  *   restore.json   the restore source, until the restore has completed
  */
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { ensureClusterKeyFile } from './cluster-key.js';
 import { ensureDeploymentId } from './deployment-id.js';
 import { toDataDirectoryError, prepareDataDirectory } from '../../platform/data-directory.js';
 import { ProcessLock } from '../../platform/process-lock.js';
@@ -19,29 +18,39 @@ import { ObsoleteRingError, parseRingJson } from '../../core/ring/ring-json.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import { resolveTopology, type ClusterMetadata, type RequestedTopology } from './cluster-metadata.js';
 import { checkScaleDown } from './scale-down-check.js';
+import { replaceFile } from '../../platform/file-sync.js';
+import { generateClusterKey } from '../../platform/stream/cluster-keys.js';
 
 /** Matches the files that the launcher itself writes. */
 const ownFiles = /^(cluster\.json|home\.json|launcher\.(lock|pid))$/;
 
-export interface DataDirectoryDefaults {
-  partitions: number;
-  workers: number;
-}
+const metadataFile = (directory: string) => path.join(directory, 'cluster.json');
+const pidFile = (directory: string) => path.join(directory, 'launcher.pid');
+const restoreFile = (directory: string) => path.join(directory, 'restore.json');
+const ringFile = (directory: string) => path.join(directory, 'controller', 'ring.json');
+const otherDirectory = 'choose another directory with --data-dir';
 
 /** The requested topology. `workers` is null if the user did not specify it. */
 export type RequestedCluster = Omit<RequestedTopology, 'workers'> & { workers: number | null };
 
 export class DataDirectory {
+  readonly deploymentId: string;
+  /** The backup to restore from, as a `RestoreSpec` in JSON; '' for a cluster that starts empty. */
+  readonly restore: string;
+  /** The file with the cluster key. It is generated once, and only its owner can read it. */
+  readonly keyFile: string;
+
   private constructor(
     readonly directory: string,
     private readonly lock: ProcessLock,
     readonly metadata: ClusterMetadata,
-    readonly deploymentId: string,
-    readonly keyFile: string,
     readonly workers: number,
-    /** A `RestoreSpec` as JSON; '' for a cluster that starts empty. */
-    readonly restore: string,
-  ) {}
+  ) {
+    this.deploymentId = ensureDeploymentId(directory);
+    this.restore = readRestoreSource(directory);
+    this.keyFile = path.resolve(directory, 'cluster.key');
+    if (!existsSync(this.keyFile)) replaceFile(this.keyFile, generateClusterKey(), 0o600);
+  }
 
   /**
    * Creates or opens the directory and locks it.
@@ -51,7 +60,7 @@ export class DataDirectory {
   static open(
     directory: string,
     requested: RequestedCluster,
-    defaults: DataDirectoryDefaults,
+    defaults: { partitions: number; workers: number },
   ): DataDirectory {
     rejectObsoleteDirectory(directory);
     prepareDataDirectory(directory, ownFiles);
@@ -61,31 +70,15 @@ export class DataDirectory {
       const known = highestWorkerNumber(directory);
       // By default, start every worker that has a data directory; otherwise keys could be unavailable.
       const workers = requested.workers ?? Math.max(defaults.workers, known);
-      const topology = resolveTopology(
-        {
-          directory,
-          found: readMetadata(directory),
-          hasData: known > 0 || existsSync(ringFile(directory)),
-          defaultPartitions: defaults.partitions,
-          newId: randomId,
-        },
-        { ...requested, workers },
-      );
+      const found = readMetadata(directory);
+      const hasData = known > 0 || existsSync(ringFile(directory));
+      const state = { directory, found, hasData, defaultPartitions: defaults.partitions, newId: randomId };
+      const topology = resolveTopology(state, { ...requested, workers });
       if (topology.type === 'refused') throw new StartupError(topology.reason);
       if (workers < known) rejectUnsafeScaleDown(directory, workers);
       writeMetadata(directory, topology.metadata);
       writeFileSync(pidFile(directory), String(process.pid));
-      const deploymentId = ensureDeploymentId(directory);
-      const restore = readRestoreSource(directory);
-      return new DataDirectory(
-        directory,
-        lock,
-        topology.metadata,
-        deploymentId,
-        ensureClusterKeyFile(directory),
-        workers,
-        restore,
-      );
+      return new DataDirectory(directory, lock, topology.metadata, workers);
     } catch (error) {
       lock.release();
       throw error instanceof StartupError ? error : toDataDirectoryError(directory, error);
@@ -109,10 +102,6 @@ export class DataDirectory {
   close(): void {
     this.lock.release();
   }
-}
-
-function restoreFile(directory: string): string {
-  return path.join(directory, 'restore.json');
 }
 
 /** Returns the restore source as JSON, or ''. A controller ignores it if the cluster already exists. */
@@ -147,28 +136,13 @@ export function checkRestore(directory: string, requested: string): void {
 
 /** Records the restore source. Call it after {@link checkRestore} and before the first start. */
 export function recordRestoreSource(directory: string, requested: string): void {
-  writeFileSync(`${restoreFile(directory)}.new`, `${requested}\n`, { flush: true });
-  renameSync(`${restoreFile(directory)}.new`, restoreFile(directory));
-}
-
-function pidFile(directory: string): string {
-  return path.join(directory, 'launcher.pid');
-}
-
-function ringFile(directory: string): string {
-  return path.join(directory, 'controller', 'ring.json');
-}
-
-function metadataFile(directory: string): string {
-  return path.join(directory, 'cluster.json');
+  replaceFile(restoreFile(directory), `${requested}\n`);
 }
 
 /** Returns the highest number among the `worker-N` directories, or 0 if there are none. */
 function highestWorkerNumber(directory: string): number {
-  const numbers = readdirSync(directory).map((name) =>
-    Number(/^worker-([1-9]\d{0,2})$/.exec(name)?.[1] ?? 0),
-  );
-  return Math.max(0, ...numbers);
+  const numberOf = (name: string) => Number(/^worker-([1-9]\d{0,2})$/.exec(name)?.[1] ?? 0);
+  return Math.max(0, ...readdirSync(directory).map(numberOf));
 }
 
 function lockDirectory(directory: string): ProcessLock {
@@ -179,11 +153,10 @@ function lockDirectory(directory: string): ProcessLock {
     throw toDataDirectoryError(directory, error);
   }
   if (lock !== null) return lock;
-  const holder = existsSync(pidFile(directory))
-    ? ` (process ${readFileSync(pidFile(directory), 'utf8')})`
-    : '';
+  const file = pidFile(directory);
+  const holder = existsSync(file) ? ` (process ${readFileSync(file, 'utf8')})` : '';
   throw new StartupError(
-    `${directory} is in use by another launcher${holder}: stop it, or choose another directory with --data-dir`,
+    `${directory} is in use by another launcher${holder}: stop it, or ${otherDirectory}`,
   );
 }
 
@@ -218,29 +191,24 @@ function readJson(file: string): Record<string, unknown> | null {
 function readMetadata(directory: string): ClusterMetadata | null {
   const file = metadataFile(directory);
   if (!existsSync(file)) return metadataFromRing(directory);
+  const corruptMessage = `${file} is corrupt: restore the file, or ${otherDirectory}`;
   let metadata: Partial<ClusterMetadata> | null;
   try {
     metadata = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterMetadata> | null;
   } catch (error) {
     const known = metadataFromRing(directory);
     if (known !== null) return known;
-    const text = `${file} is corrupt: restore the file, or choose another directory with --data-dir`;
-    throw new StartupError(text, { cause: error });
+    throw new StartupError(corruptMessage, { cause: error });
   }
   const { formatVersion, clusterId, partitions, replicationFactor } = metadata ?? {};
   const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
-  if (formatVersion !== 1 || typeof clusterId !== 'string' || !isValid) {
-    throw new StartupError(
-      Number(formatVersion) > 1
-        ? `${file} was written by a newer release: use that release, or choose another directory with --data-dir`
-        : `${file} is corrupt: restore the file, or choose another directory with --data-dir`,
-    );
-  }
+  if (Number(formatVersion) > 1)
+    throw new StartupError(`${file} was written by a newer release: use that release, or ${otherDirectory}`);
+  if (formatVersion !== 1 || typeof clusterId !== 'string' || !isValid)
+    throw new StartupError(corruptMessage);
   // The ring takes precedence: a restored cluster has the partition count of its backup.
-  return {
-    ...(metadata as ClusterMetadata),
-    partitions: metadataFromRing(directory)?.partitions ?? Number(partitions),
-  };
+  const actualPartitions = metadataFromRing(directory)?.partitions ?? Number(partitions);
+  return { ...(metadata as ClusterMetadata), partitions: actualPartitions };
 }
 
 /**
@@ -276,7 +244,5 @@ function metadataFromRing(directory: string): ClusterMetadata | null {
 function writeMetadata(directory: string, metadata: ClusterMetadata): void {
   const file = metadataFile(directory);
   const text = `${JSON.stringify(metadata, null, 2)}\n`;
-  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
-  writeFileSync(`${file}.new`, text, { flush: true });
-  renameSync(`${file}.new`, file);
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== text) replaceFile(file, text);
 }

@@ -3,7 +3,7 @@
  * file together with that file's path, inode and creation time. A directory that was copied, restored or
  * moved therefore gets a new ID at its next start, and its processes cannot join the original cluster.
  */
-import { closeSync, fstatSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, openSync, readFileSync, writeSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { randomId } from '../../platform/random.js';
 
@@ -41,14 +41,9 @@ function readRecord(file: string): DeploymentRecord | null {
 }
 
 function isOriginal(file: string, record: DeploymentRecord): boolean {
-  const descriptor = openSync(file, 'r');
-  try {
-    const { ino, birthtimeNs } = fstatSync(descriptor, { bigint: true });
-    const isSameFile = record.path === file && record.inode === String(ino);
-    return isSameFile && (record.bornAt === '' || record.bornAt === String(birthtimeNs));
-  } finally {
-    closeSync(descriptor);
-  }
+  const { ino, birthtimeNs } = statSync(file, { bigint: true });
+  const isSameFile = record.path === file && record.inode === String(ino);
+  return isSameFile && (record.bornAt === '' || record.bornAt === String(birthtimeNs));
 }
 
 function createDeploymentId(file: string): string {

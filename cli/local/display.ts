@@ -36,8 +36,7 @@ class PhaseFormatter {
     if (status === null) return this.isKnown ? 'controller unreachable' : 'starting';
     this.isKnown = true;
     const { message, waitingFor } = status;
-    if (waitingFor === null) return message;
-    return `${message}, waiting for ${waitingFor}`;
+    return waitingFor === null ? message : `${message}, waiting for ${waitingFor}`;
   }
 }
 

@@ -1,5 +1,5 @@
 /** Issues the serving certificate for `npm start -- --tls`, signed by a CA stored in the data directory. */
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
@@ -10,6 +10,7 @@ import {
   createCa,
   type CertificateWithKey,
 } from '../../platform/tls/built-in-ca.js';
+import { replaceFile } from '../../platform/file-sync.js';
 
 const wildcardAddresses = new Set(['0.0.0.0', '::']);
 
@@ -28,39 +29,25 @@ export function ensureLocalCertificate(
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const names = [...new Set(['localhost', '127.0.0.1', '::1', hostname(), host])];
   const hostNames = names.filter((name) => !wildcardAddresses.has(name));
-  const authority =
-    readIfUsable(directory, 'ca', (found) => isValidCa(found, now)) ??
-    writeCertificate(directory, 'ca', createCa(`Kvorum on ${hostname()}`, now));
-  const isValid =
-    readIfUsable(directory, 'tls', (found) => isValidCertificate(found, authority, hostNames, now)) !== null;
-  if (!isValid) writeCertificate(directory, 'tls', issueCertificate(authority, hostNames, now));
-  const file = (name: string) => path.join(directory, name);
-  return { tlsCert: file('tls.crt'), tlsKey: file('tls.key'), ca: file('ca.crt') };
-}
-
-function readIfUsable(
-  directory: string,
-  name: string,
-  isUsable: (found: CertificateWithKey) => boolean,
-): CertificateWithKey | null {
-  const [cert, key] = [`${name}.crt`, `${name}.key`].map((file) => path.join(directory, file));
-  if (cert === undefined || key === undefined || !existsSync(cert) || !existsSync(key)) return null;
-  const found = { cert: readFileSync(cert, 'utf8'), key: readFileSync(key, 'utf8') };
-  return isUsable(found) ? found : null;
-}
-
-function writeCertificate(
-  directory: string,
-  name: string,
-  certificate: CertificateWithKey,
-): CertificateWithKey {
-  for (const [extension, text] of [
-    ['key', certificate.key],
-    ['crt', certificate.cert],
-  ] as const) {
-    const file = path.join(directory, `${name}.${extension}`);
-    writeFileSync(`${file}.new`, text, { mode: extension === 'key' ? 0o600 : 0o644, flush: true });
-    renameSync(`${file}.new`, file);
+  const [caPath, servingPath] = [path.join(directory, 'ca'), path.join(directory, 'tls')];
+  let authority = readPair(caPath);
+  if (authority === null || !isValidCa(authority, now)) {
+    authority = createCa(`Kvorum on ${hostname()}`, now);
+    writePair(caPath, authority);
   }
-  return certificate;
+  const serving = readPair(servingPath);
+  if (serving === null || !isValidCertificate(serving, authority, hostNames, now))
+    writePair(servingPath, issueCertificate(authority, hostNames, now));
+  return { tlsCert: `${servingPath}.crt`, tlsKey: `${servingPath}.key`, ca: `${caPath}.crt` };
+}
+
+/** Reads the files `BASE.crt` and `BASE.key`. Returns null if either is missing. */
+function readPair(base: string): CertificateWithKey | null {
+  if (!existsSync(`${base}.crt`) || !existsSync(`${base}.key`)) return null;
+  return { cert: readFileSync(`${base}.crt`, 'utf8'), key: readFileSync(`${base}.key`, 'utf8') };
+}
+
+function writePair(base: string, { cert, key }: CertificateWithKey): void {
+  replaceFile(`${base}.key`, key, 0o600);
+  replaceFile(`${base}.crt`, cert, 0o644);
 }

@@ -57,15 +57,12 @@ export class LocalCluster {
   async stop(): Promise<void> {
     this.stopping = true;
     clearTimeout(this.timer);
-    const stop = (role: PlannedProcess['role'], all: boolean) => {
-      const chosen = this.processes.filter(({ plan }) => plan.role === role);
-      return Promise.all(chosen.map((managed) => managed.stop(stopTimeoutMs, all)));
-    };
+    const withRole = (role: PlannedProcess['role']) =>
+      this.processes.filter(({ plan }) => plan.role === role);
     // Stop clients first, so that the controller's final restore point includes every acknowledged write.
-    const workers = this.processes.filter(({ plan }) => plan.role === 'worker');
-    await Promise.all(workers.map((worker) => worker.closeApi(closeApiTimeoutMs)));
-    await stop('controller', false);
-    await stop('worker', true);
+    await Promise.all(withRole('worker').map((worker) => worker.closeApi(closeApiTimeoutMs)));
+    await Promise.all(withRole('controller').map((controller) => controller.stop(stopTimeoutMs, false)));
+    await Promise.all(withRole('worker').map((worker) => worker.stop(stopTimeoutMs, true)));
     this.display.end();
   }
 

@@ -32,10 +32,8 @@ const problems = validateLauncherSettings(values);
 if (problems.length > 0) exitWithProblems(problems);
 const certificate = resolveCertificate(values);
 const planned = planProcesses(values, given, data, certificate);
-const portProblem = await checkPortsFree(
-  values.host,
-  planned.flatMap(({ ports }) => ports),
-);
+const ports = planned.flatMap((plan) => plan.ports);
+const portProblem = await checkPortsFree(values.host, ports);
 if (portProblem !== null) exitWithProblems([portProblem]);
 
 const { restart, restartDelayMs } = values;

@@ -25,7 +25,7 @@ export type ProcessState = 'stopped' | 'running' | 'waiting' | 'ended' | 'stoppi
 export interface ManagedProcessOptions {
   restart: boolean;
   restartDelayMs: number;
-  onChange: (managed: ManagedProcess) => void;
+  onChange: () => void;
 }
 
 /** A log file is rotated when it exceeds this size. One previous file is kept. */
@@ -55,28 +55,21 @@ export class ManagedProcess {
   start(): void {
     const log = openLog(this.plan.logFile);
     const { nodeOptions, program, arguments: given } = this.plan;
-    const child = spawn(
-      process.execPath,
-      ['--enable-source-maps', ...nodeOptions, path.join(root, program), ...given],
-      { stdio: ['ignore', log, log, 'ipc'], env: childEnvironment(this.plan) },
-    );
+    const commandArguments = ['--enable-source-maps', ...nodeOptions, path.join(root, program), ...given];
+    const env = childEnvironment(this.plan);
+    const child = spawn(process.execPath, commandArguments, { stdio: ['ignore', log, log, 'ipc'], env });
     closeSync(log);
     this.child = child;
-    this.logTimer ??= setInterval(() => this.checkLog(), logCheckMs).unref();
+    this.logTimer ??= setInterval(() => rotateOpenLog(this.plan.logFile), logCheckMs).unref();
     let startupError = '';
     child.on('message', (message) => (startupError = parseStartupError(message)));
     child.on('error', (error) => this.handleExit(child, `failed to start: ${error.message}`, false));
     child.on('exit', (code, signal) => {
       const how = signal === null ? `exited with code ${code ?? 0}` : `killed by ${signal}`;
+      const description = startupError === '' ? how : `refused to start: ${startupError}`;
+      const delayMs = code === restartExitCode ? 0 : this.options.restartDelayMs;
       // A process that rejected its configuration is not restarted, because it would reject it again.
-      const exitDescription = startupError === '' ? how : `refused to start: ${startupError}`;
-      const { restartDelayMs } = this.options;
-      this.handleExit(
-        child,
-        exitDescription,
-        code !== configurationExitCode,
-        code === restartExitCode ? 0 : restartDelayMs,
-      );
+      this.handleExit(child, description, code !== configurationExitCode, delayMs);
     });
     this.setState('running');
   }
@@ -121,15 +114,10 @@ export class ManagedProcess {
     this.child?.kill('SIGKILL');
   }
 
-  private handleExit(
-    child: ChildProcess,
-    exitDescription: string,
-    isRestartable: boolean,
-    delayMs = 0,
-  ): void {
+  private handleExit(child: ChildProcess, description: string, isRestartable: boolean, delayMs = 0): void {
     if (this.child !== child) return;
     this.child = null;
-    this.exitDescription = exitDescription;
+    this.exitDescription = description;
     for (const resolve of this.exitWaiters.splice(0)) resolve();
     if (this.state === 'stopping') {
       this.setState('stopped');
@@ -141,17 +129,9 @@ export class ManagedProcess {
     }
   }
 
-  private checkLog(): void {
-    try {
-      rotateOpenLog(this.plan.logFile);
-    } catch {
-      // The disk may be full, or the file may just have been removed. The next check retries.
-    }
-  }
-
   private setState(state: ProcessState): void {
     this.state = state;
-    this.options.onChange(this);
+    this.options.onChange();
   }
 }
 
@@ -176,9 +156,13 @@ function openLog(file: string): number {
  * file.
  */
 function rotateOpenLog(file: string): void {
-  if (!isTooLarge(file)) return;
-  copyFileSync(file, `${file}.old`);
-  truncateSync(file);
+  try {
+    if (!isTooLarge(file)) return;
+    copyFileSync(file, `${file}.old`);
+    truncateSync(file);
+  } catch {
+    // The disk may be full, or the file may just have been removed. The next check retries.
+  }
 }
 
 function isTooLarge(file: string): boolean {
@@ -193,6 +177,5 @@ function isTooLarge(file: string): boolean {
 function childEnvironment({ role }: PlannedProcess): NodeJS.ProcessEnv {
   const isSecret = (name: string) => role === 'worker' && secrets.has(name);
   const isInherited = (name: string) => isSecret(name) || !name.startsWith(environmentPrefix);
-  const entries = Object.entries(process.env).filter(([name]) => isInherited(name));
-  return Object.fromEntries(entries);
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => isInherited(name)));
 }

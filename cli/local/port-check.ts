@@ -22,10 +22,10 @@ export async function checkPortsFree(
   const giveUpAt = performance.now() + waitMs;
   for (;;) {
     const problems: string[] = [];
-    for (const { port, purpose: use } of ports) {
+    for (const { port, purpose } of ports) {
       const error = await tryPort(host, port);
       if (error?.fault === 'host') return error.message;
-      if (error !== null) problems.push(`${error.finding} (needed for ${use})`);
+      if (error !== null) problems.push(`${error.finding} (needed for ${purpose})`);
     }
     if (problems.length === 0) return null;
     if (performance.now() > giveUpAt)

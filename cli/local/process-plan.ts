@@ -11,6 +11,8 @@ import { workerNodeOptions } from '../../platform/node-options.js';
 import { flagNames } from '../../platform/configuration/setting-name.js';
 import { peerPortBase, type LauncherSettingValues } from './config.js';
 import type { DataDirectory } from './data-directory.js';
+import { backupSettings } from '../../platform/configuration/backup-settings.js';
+import type { Settings } from '../../platform/configuration/setting.js';
 
 export interface PlannedPort {
   port: number;
@@ -36,10 +38,7 @@ export interface PlannedProcess {
 export function planProcesses(
   values: LauncherSettingValues,
   given: ReadonlyMap<string, string>,
-  data: Pick<
-    DataDirectory,
-    'processDirectory' | 'deploymentId' | 'keyFile' | 'logFile' | 'metadata' | 'restore'
-  >,
+  data: DataDirectory,
   /** Null if TLS is disabled. */
   certificate: CertificateFiles | null = null,
 ): PlannedProcess[] {
@@ -70,34 +69,32 @@ export function planProcesses(
       ...(effectiveTlsMode(values) === 'required' ? ['--client-tls'] : []),
       ...(acceptDataLoss === '' ? [] : ['--accept-data-loss', acceptDataLoss]),
       ...(data.restore === '' ? [] : ['--restore', data.restore]),
-      ...backupArguments(values, given),
+      ...backupArguments(values.backupTarget, given),
       ...['--replication-factor', String(replicationFactorChosen ? replicationFactor : 0)],
       ...shared,
     ],
     logFile: data.logFile('controller'),
     ports: [{ port, purpose: 'controller' }],
   };
-  const planned = names.map((name, index): PlannedProcess => {
-    const ports = ['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))];
-    const own = [
+  const planned = names.map((name, index): PlannedProcess => ({
+    name,
+    role: 'worker',
+    url: httpUrl(connectHost, clientPort(index), effectiveTlsMode(values) === 'required'),
+    nodeOptions: workerNodeOptions,
+    program: path.join('node', 'main.js'),
+    arguments: [
       ...['--id', name, '--data-dir', data.processDirectory(name), '--read-mode', readMode],
       ...securityArguments(values, certificate),
-    ];
-    own.push('--status-page-url', `${httpUrl(connectHost, port)}/`);
-    return {
-      name,
-      role: 'worker',
-      url: httpUrl(connectHost, clientPort(index), effectiveTlsMode(values) === 'required'),
-      nodeOptions: workerNodeOptions,
-      program: path.join('node', 'main.js'),
-      arguments: [...own, ...ports, ...shared],
-      logFile: data.logFile(name),
-      ports: [
-        { port: clientPort(index), purpose: `${name} client connections` },
-        { port: peerPort(index), purpose: `${name} peer connections` },
-      ],
-    };
-  });
+      ...['--status-page-url', `${controller.url}/`],
+      ...['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))],
+      ...shared,
+    ],
+    logFile: data.logFile(name),
+    ports: [
+      { port: clientPort(index), purpose: `${name} client connections` },
+      { port: peerPort(index), purpose: `${name} peer connections` },
+    ],
+  }));
   return [controller, ...planned];
 }
 
@@ -105,25 +102,11 @@ export function planProcesses(
  * Returns the controller's backup options. A relative directory is resolved against the launcher's working
  * directory.
  */
-function backupArguments(
-  { backupTarget }: LauncherSettingValues,
-  given: ReadonlyMap<string, string>,
-): string[] {
+function backupArguments(backupTarget: string, given: ReadonlyMap<string, string>): string[] {
   const target = parseTarget(backupTarget);
   const location = target !== null && 'folder' in target ? path.resolve(target.folder) : backupTarget;
-  const keys = [
-    'backupSchedule',
-    'backupRetention',
-    'backupRecipients',
-    'logArchiveIntervalMs',
-    'logArchiveRetentionMs',
-  ] as const;
-  const others = keys.flatMap((key) => {
-    const value = given.get(key);
-    const [flag] = flagNames(key);
-    return value === undefined || flag === undefined ? [] : [flag, value];
-  });
-  return [...(backupTarget === '' ? [] : ['--backup-target', location]), ...others];
+  const { backupTarget: _resolvedAbove, ...others } = backupSettings;
+  return [...(backupTarget === '' ? [] : ['--backup-target', location]), ...givenArguments(others, given)];
 }
 
 /** Returns a worker's options for access control and TLS. */
@@ -131,24 +114,22 @@ function securityArguments(values: LauncherSettingValues, certificate: Certifica
   const { accessPolicyFile: file, auditLevel } = values;
   const rules = file === '' ? [] : ['--access-policy-file', path.resolve(file), '--audit-level', auditLevel];
   if (certificate === null) return rules;
-  const files = [
-    '--tls-cert',
-    path.resolve(certificate.tlsCert),
-    '--tls-key',
-    path.resolve(certificate.tlsKey),
-  ];
-  return [...rules, '--tls', effectiveTlsMode(values), ...files];
+  const [cert, key] = [path.resolve(certificate.tlsCert), path.resolve(certificate.tlsKey)];
+  return [...rules, '--tls', effectiveTlsMode(values), '--tls-cert', cert, '--tls-key', key];
 }
 
 /** Returns the explicitly given settings that all processes share, as command-line options. */
 export function sharedArguments(given: ReadonlyMap<string, string>): string[] {
-  return Object.entries({ ...limitSettings, ...observabilitySettings, ...originSettings }).flatMap(
-    ([key, setting]) => {
-      const value = given.get(key);
-      const [flag] = flagNames(key);
-      if (value === undefined || flag === undefined) return [];
-      if (setting.placeholder !== '') return [flag, value];
-      return [setting.parse(value) === true ? flag : flag.replace('--', '--no-')];
-    },
-  );
+  return givenArguments({ ...limitSettings, ...observabilitySettings, ...originSettings }, given);
+}
+
+/** Returns command-line options for those of `settings` that were given explicitly. */
+function givenArguments(settings: Settings, given: ReadonlyMap<string, string>): string[] {
+  return Object.entries(settings).flatMap(([key, setting]) => {
+    const value = given.get(key);
+    const [flag] = flagNames(key);
+    if (value === undefined || flag === undefined) return [];
+    if (setting.placeholder !== '') return [flag, value];
+    return [setting.parse(value) === true ? flag : flag.replace('--', '--no-')];
+  });
 }

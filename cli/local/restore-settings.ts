@@ -60,13 +60,8 @@ Example:
 };
 
 /** Validates the settings and returns one message per problem. */
-export function validateRestoreSettings({
-  from,
-  dataDir,
-  at,
-  workers,
-  replicationFactor,
-}: RestoreSettingValues): string[] {
+function validateRestoreSettings(values: RestoreSettingValues): string[] {
+  const { from, dataDir, at, workers, replicationFactor } = values;
   const problems: string[] = [];
   if (from === '') problems.push('--from is required: specify the backup target');
   else if (parseTarget(from) === null)
@@ -76,13 +71,10 @@ export function validateRestoreSettings({
   if (replicationFactor > workers) problems.push('--replication-factor must be at most --workers');
   const keyProblem = checkNoInlinePrivateKey();
   if (keyProblem !== '') problems.push(keyProblem);
-  return problems;
+  return [...problems, ...limitsFromSettings(values).problems];
 }
 
 /** Reads the settings. Exits the process if they are invalid. */
 export function readRestoreSettings(): StartupSettings<typeof restoreSettings> {
-  return readSettings(program, restoreSettings, (values) => [
-    ...validateRestoreSettings(values),
-    ...limitsFromSettings(values).problems,
-  ]);
+  return readSettings(program, restoreSettings, validateRestoreSettings);
 }

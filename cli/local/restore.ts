@@ -22,6 +22,7 @@ import { readRestoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
 
 const interruptedExitCode = 130;
+const interruptedMessage = 'Restore interrupted. Run the same command to resume.';
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */
 const failureTimeoutMs = 15_000;
 
@@ -29,22 +30,12 @@ const { values, given } = readRestoreSettings();
 exportDecryptionKey(values.backupIdentity);
 const directory = path.resolve(values.dataDir);
 const data = await openDataDirectory();
-const cluster = new LocalCluster(
-  await planFreePorts(),
-  { restart: true, restartDelayMs: 500 },
-  createProgressDisplay(),
-  {
-    welcome: () => '',
-    fullyReplicated: () => '',
-  },
-);
+const restartOptions = { restart: true, restartDelayMs: 500 };
+const noMessages = { welcome: () => '', fullyReplicated: () => '' };
+const cluster = new LocalCluster(await planFreePorts(), restartOptions, createProgressDisplay(), noMessages);
 let isStopping = false;
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.on(
-    signal,
-    () => void end(interruptedExitCode, 'Restore interrupted. Run the same command to resume.'),
-  );
-}
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.on(signal, () => void end(interruptedExitCode, interruptedMessage));
 stopOnHangUp(() => void end(interruptedExitCode, ''));
 cluster.start();
 
@@ -89,9 +80,8 @@ async function checkBackupExists(spec: string): Promise<void> {
 async function planFreePorts(): Promise<PlannedProcess[]> {
   const defaults = { ...defaultValues(launcherSettings), workers: data.workers };
   const planned = (port: number) => planProcesses({ ...defaults, port }, given, data);
-  return planned(
-    await findFreeBasePort(defaults.host, (port) => planned(port).flatMap(({ ports }) => ports)),
-  );
+  const portsWith = (port: number) => planned(port).flatMap(({ ports }) => ports);
+  return planned(await findFreeBasePort(defaults.host, portsWith));
 }
 
 function formatSuccess(): string {
@@ -117,12 +107,12 @@ function createProgressDisplay(): Display {
       const isNew = !printedStates.has(waitingFor);
       if (isNew) process.stdout.write(`waiting for ${waitingFor}\n`);
       printedStates.add(waitingFor);
-      if (failure !== undefined) failingSince = Math.min(failingSince, performance.now());
-      else if (isNew) failingSince = Infinity;
-      if (
-        failure !== undefined &&
-        (failure.permanent || performance.now() - failingSince >= failureTimeoutMs)
-      ) {
+      if (failure === undefined) {
+        if (isNew) failingSince = Infinity;
+        return;
+      }
+      failingSince = Math.min(failingSince, performance.now());
+      if (failure.permanent || performance.now() - failingSince >= failureTimeoutMs) {
         notifyParent(failure.message);
         void end(failureExitCode, `Nothing was restored: ${failure.message}`);
       }

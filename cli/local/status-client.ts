@@ -1,5 +1,6 @@
 /** Fetches the cluster status from the controller's public HTTP API. */
 import type { RestoreFailure } from '../../core/backup/restore-message.js';
+import { isJsonObject } from '../../platform/access/field-validation.js';
 
 export interface WorkerStatus {
   id: string;
@@ -39,21 +40,11 @@ export async function fetchClusterStatus(controllerUrl: string): Promise<Cluster
 }
 
 function parseStatus(status: unknown): ClusterStatus | null {
-  if (typeof status !== 'object' || status === null) return null;
-  const {
-    message,
-    waitingFor,
-    partitions,
-    workers,
-    rejectedConfiguration = [],
-    restoreFailure,
-  } = status as Record<string, unknown>;
-  if (typeof partitions !== 'object' || partitions === null || !Array.isArray(workers)) return null;
-  const { total, withoutQuorum, fullyReplicated, lowReplicationFactor } = partitions as Record<
-    string,
-    number
-  >;
-  const exists = total !== undefined && total > 0;
+  if (!isJsonObject(status)) return null;
+  const { message, waitingFor, partitions, workers, rejectedConfiguration = [], restoreFailure } = status;
+  if (!isJsonObject(partitions) || !Array.isArray(workers)) return null;
+  const { total, withoutQuorum, fullyReplicated, lowReplicationFactor } = partitions;
+  const exists = typeof total === 'number' && total > 0;
   return {
     message: String(message),
     waitingFor: typeof waitingFor === 'string' ? waitingFor : null,

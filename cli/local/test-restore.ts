@@ -35,6 +35,7 @@ import { peerPortOffset } from './config.js';
 import { parseStartupError } from './managed-process.js';
 import { restoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
+import type { ImportResult } from '../../client/src/index.js';
 
 const exitCodes = { good: 0, bad: 1, untried: 3 } as const;
 
@@ -88,25 +89,20 @@ stopOnHangUp(() => void end(exitCodes.untried));
 let { backup } = values;
 try {
   const startedAt = performance.now();
-  const selection = {
-    store: values.sourceCluster,
-    backup: values.backup,
-    atMs: values.at === '' ? null : Date.parse(values.at),
-  };
+  const atMs = values.at === '' ? null : Date.parse(values.at);
+  const selection = { store: values.sourceCluster, backup: values.backup, atMs };
   const isCopied = values.from.startsWith('{');
   const location = isCopied ? await copyToScratch(selection) : values.from;
+  // A copy contains only the selected point. Its latest point is therefore the right one.
+  const point = isCopied && atMs !== null ? { ...selection, backup: '', atMs: null } : selection;
+  const workDirectory = path.join(scratchDirectory, 'keys');
   const task = {
-    // A copy contains only the selected point. Its latest point is therefore the right one.
-    ...(isCopied
-      ? { ...selection, backup: selection.atMs === null ? selection.backup : '', atMs: null }
-      : selection),
-    ...{
-      target: location,
-      isFullRestore: true,
-      prefix: '',
-      skipPartitions: 0,
-      workDirectory: path.join(scratchDirectory, 'keys'),
-    },
+    ...point,
+    target: location,
+    isFullRestore: true,
+    prefix: '',
+    skipPartitions: 0,
+    workDirectory,
   };
   const source = await KeySource.open(task, () => Date.now());
   const { found } = source;
@@ -131,11 +127,8 @@ function isBackupAtFault(error: unknown): boolean {
  * Copies the recovery point out of a Kubernetes volume, which the restore cannot read. Returns the
  * directory.
  */
-async function copyToScratch({
-  store,
-  backup,
-  atMs,
-}: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
+async function copyToScratch(point: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
+  const { store, backup, atMs } = point;
   const location = path.join(scratchDirectory, 'copied');
   const catalog = await BackupCatalog.open(await openSerializedTarget(values.from));
   const selection = { store, backup, ...(atMs === null ? {} : { at: atMs }) };
@@ -177,19 +170,10 @@ async function compare(url: string, { rows }: KeyBatch): Promise<number> {
   const permanent = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
   if (permanent.length === 0) return 0;
   const body = permanent.map((row) => `${JSON.stringify(row)}\n`).join('');
-  const response = await sendRequest(
-    `${url}/v1/import?partial=true&onConflict=skip&dryRun=true`,
-    'POST',
-    body,
-  );
-  const { unchanged, sampleKeys } = JSON.parse(response) as {
-    unchanged: number;
-    sampleKeys: Record<string, string[]>;
-  };
+  const target = `${url}/v1/import?partial=true&onConflict=skip&dryRun=true`;
+  const { unchanged, sampleKeys } = JSON.parse(await sendRequest(target, 'POST', body)) as ImportResult;
   if (unchanged === permanent.length) return unchanged;
-  const wrong = [...(sampleKeys.created ?? []), ...(sampleKeys.skipped ?? [])].map((key) =>
-    JSON.stringify(key),
-  );
+  const wrong = [...sampleKeys.created, ...sampleKeys.skipped].map((key) => JSON.stringify(key));
   throw new RestoreTestError(`Keys are missing or different after the restore, such as ${wrong.join(', ')}.`);
 }
 
@@ -206,11 +190,9 @@ async function sendRequest(url: string, method: string, body?: string): Promise<
   const signal = AbortSignal.timeout(requestTimeoutMs);
   const response = await fetch(url, { method, signal, ...(body === undefined ? {} : { body }) });
   const text = await response.text();
-  if (!response.ok)
-    throw new RestoreTestError(
-      `A ${method} request to the restored cluster failed with status ${response.status}.`,
-    );
-  return text;
+  const { ok, status } = response;
+  if (ok) return text;
+  throw new RestoreTestError(`A ${method} request to the restored cluster failed with status ${status}.`);
 }
 
 /** Spawns a script, resolved relative to this module, and captures the reason if it fails. */
@@ -223,10 +205,9 @@ function run(name: string, options: readonly string[]) {
   let reported = '';
   let stderr = '';
   started.on('message', (message) => (reported = parseStartupError(message)));
-  started.stderr?.on(
-    'data',
-    (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-maxOutputLength)),
-  );
+  started.stderr?.on('data', (chunk: Buffer) => {
+    stderr = (stderr + chunk.toString()).slice(-maxOutputLength);
+  });
   const ended = new Promise<{ code: number; reason: string }>((resolve) => {
     // A process that crashes reports no reason.
     started.once('close', (code) =>

@@ -28,22 +28,22 @@ export function formatWelcome(
   const workers = workersOf(processes);
   const urlOf = (index: number) => workers[index % workers.length]?.plan.url ?? '';
   const trust = ca === undefined ? '' : ` --cacert ${quotePath(ca)}`;
-  const token = trust + (requiresToken ? ' -H "Authorization: Bearer $KVORUM_TOKEN"' : '');
+  const curlOptions = trust + (requiresToken ? ' -H "Authorization: Bearer $KVORUM_TOKEN"' : '');
   // Quote IPv6 URLs, because a shell treats their brackets as a glob pattern.
   const quoteUrl = (url: string) => (url.includes('[') ? `'${url}'` : url);
-  const controller = processes.find(({ plan }) => plan.role === 'controller');
+  const statusUrl = processes.find(({ plan }) => plan.role === 'controller')?.plan.url ?? urlOf(0);
   const inContainer =
     container === ''
       ? ''
       : ` and are deleted with the container unless you mount a volume (-v kvorum:${directory})`;
   return `
-The cluster is ready. Any worker can serve any request. Status page: ${controller?.plan.url ?? urlOf(0)}/
+The cluster is ready. Any worker can serve any request. Status page: ${statusUrl}/
 Try:
 
-  curl -i${token} -X PUT --data-binary 'hello' ${quoteUrl(`${urlOf(0)}/v1/kv/greeting`)}
-  curl -i${token} ${quoteUrl(`${urlOf(1)}/v1/kv/greeting`)}
-  curl${token} ${quoteUrl(`${urlOf(2)}/v1/explain/greeting`)}
-  curl ${quoteUrl(`${controller?.plan.url ?? urlOf(0)}/v1/status`)}
+  curl -i${curlOptions} -X PUT --data-binary 'hello' ${quoteUrl(`${urlOf(0)}/v1/kv/greeting`)}
+  curl -i${curlOptions} ${quoteUrl(`${urlOf(1)}/v1/kv/greeting`)}
+  curl${curlOptions} ${quoteUrl(`${urlOf(2)}/v1/explain/greeting`)}
+  curl ${quoteUrl(`${statusUrl}/v1/status`)}
 
 ${status.isFullyReplicated ? formatKillHint(workers, container) : formatReplicationWarning(workers.length, status)}
 

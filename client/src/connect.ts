@@ -1,7 +1,7 @@
 /** `connect`: creates a client from endpoints, credentials and timeouts. */
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
-import { InvalidRequestError } from './errors.js';
+import { invalidRequestError } from './errors.js';
 import { runtimeFetch, type Fetch } from './transport/fetch.js';
 import { HttpCollection } from './http-collection.js';
 import { Transport } from './transport/transport.js';
@@ -50,7 +50,8 @@ export function connect(
   }: ConnectOptions = {},
 ): Collection<string> {
   const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(parseEndpoint);
-  if (endpoints.length === 0) throw invalidAddressError('At least one address is required');
+  if (endpoints.length === 0)
+    throw invalidRequestError('At least one address is required', 'malformed-address');
   return new HttpCollection(new Transport({ endpoints, token, timeoutMs, fetch }), '', text);
 }
 
@@ -63,7 +64,8 @@ function parseEndpoint(address: string): string {
   } catch {
     // An invalid URL is reported below.
   }
-  throw invalidAddressError(`Invalid address '${trimmed}': expected a URL such as http://localhost:7401`);
+  const message = `Invalid address '${trimmed}': expected a URL such as http://localhost:7401`;
+  throw invalidRequestError(message, 'malformed-address');
 }
 
 /** Reads an environment variable. Returns undefined if it is empty, in browsers, or if Deno denies access. */
@@ -75,8 +77,4 @@ function readEnvironment(name: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-function invalidAddressError(message: string): InvalidRequestError {
-  return new InvalidRequestError(message, { code: 'malformed-address', applied: 'nothing' });
 }

@@ -62,6 +62,11 @@ export class InvalidRequestError extends KvorumError {
   override name = 'InvalidRequestError';
 }
 
+/** Returns the error for a request that the client rejects without applying anything. Not part of the public API. */
+export function invalidRequestError(message: string, code = 'malformed-request'): InvalidRequestError {
+  return new InvalidRequestError(message, { code, applied: 'nothing' });
+}
+
 /** The codec could not encode a value or decode a stored one. */
 export class InvalidValueError extends KvorumError {
   override name = 'InvalidValueError';

@@ -10,7 +10,7 @@ import type {
   UpdateOptions,
   WriteOptions,
 } from './collection.js';
-import { ConflictError, InvalidRequestError, InvalidValueError, KvorumError } from './errors.js';
+import { ConflictError, InvalidValueError, KvorumError, invalidRequestError } from './errors.js';
 import { rejectLegacyOptions } from './operations/legacy-names.js';
 import type { ParsedResponse } from './transport/response.js';
 import { isNewerVersion, SessionVersions } from './transport/session-versions.js';
@@ -156,7 +156,7 @@ export class HttpCollection<Value> implements Collection<Value> {
         // The key contains an unpaired surrogate.
       }
     }
-    throw new InvalidRequestError('A key must be a well-formed string', notSent('malformed-key'));
+    throw invalidRequestError('A key must be a well-formed string', 'malformed-key');
   }
 
   /** @throws {@link InvalidValueError} that names `key` if the codec rejects the bytes. */
@@ -166,7 +166,7 @@ export class HttpCollection<Value> implements Collection<Value> {
     } catch (cause) {
       const name = key === undefined ? '' : ` of key ${JSON.stringify(this.prefix + key)}`;
       const message = `Cannot decode the value${name}: ${cause instanceof Error ? cause.message : String(cause)}`;
-      throw new InvalidValueError(message, { ...notSent('invalid-value'), cause, key });
+      throw new InvalidValueError(message, { code: 'invalid-value', applied: 'nothing', cause, key });
     }
   }
 
@@ -178,7 +178,7 @@ export class HttpCollection<Value> implements Collection<Value> {
       throw new Error('The codec must return a string or bytes');
     } catch (cause) {
       if (cause instanceof KvorumError) throw cause;
-      throw new InvalidValueError(String(cause), { ...notSent('invalid-value'), cause });
+      throw new InvalidValueError(String(cause), { code: 'invalid-value', applied: 'nothing', cause });
     }
   }
 }
@@ -188,9 +188,5 @@ export function validateWriteOptions(options: WriteOptions): void {
   rejectLegacyOptions(options);
   // `ifMatch: found?.version` for an absent key must not become an unconditional write.
   if ('ifMatch' in options && typeof options.ifMatch !== 'string')
-    throw new InvalidRequestError('ifMatch must be a version string', notSent('malformed-header'));
-}
-
-function notSent(code: string) {
-  return { code, applied: 'nothing' } as const;
+    throw invalidRequestError('ifMatch must be a version string', 'malformed-header');
 }

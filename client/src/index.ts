@@ -1,8 +1,6 @@
 /** Public API of `@kvorum/client`. */
-export { batch } from './operations/batch.js';
-export type { BatchOperation, BatchResult } from './operations/batch.js';
-export { bytes, json, text } from './codecs.js';
-export type { Codec } from './codecs.js';
+export { batch, type BatchOperation, type BatchResult } from './operations/batch.js';
+export { bytes, json, text, type Codec } from './codecs.js';
 export type {
   Collection,
   DeleteOptions,
@@ -14,14 +12,11 @@ export type {
   UpdateOptions,
   WriteOptions,
 } from './collection.js';
-export { connect } from './connect.js';
-export type { ConnectOptions } from './connect.js';
-export { increment } from './operations/counter.js';
-export type { IncrementOptions } from './operations/counter.js';
+export { connect, type ConnectOptions } from './connect.js';
+export { increment, type IncrementOptions } from './operations/counter.js';
 export { deadLetters, redrive } from './operations/dead-letters.js';
 export type { DeadLetter, Redriven, RedriveOptions } from './operations/dead-letters.js';
-export { deleteKeys } from './operations/delete-keys.js';
-export type { DeleteKeysOptions } from './operations/delete-keys.js';
+export { deleteKeys, type DeleteKeysOptions } from './operations/delete-keys.js';
 export {
   AccessError,
   ConflictError,
@@ -37,21 +32,16 @@ export {
 } from './errors.js';
 export type { Applied } from './errors.js';
 export type { ExportSource } from './operations/export-format.js';
-export { exportKeys } from './operations/export-keys.js';
-export type { ExportOptions } from './operations/export-keys.js';
+export { exportKeys, type ExportOptions } from './operations/export-keys.js';
 export type { Fetch } from './transport/fetch.js';
-export { history, undo } from './operations/history.js';
-export type { HistoryEntry, UndoOptions, UndoResult } from './operations/history.js';
+export { history, undo, type HistoryEntry, type UndoOptions, type UndoResult } from './operations/history.js';
 export { explain, inspect, whoami } from './operations/inspect.js';
 export type { Identity, InspectedEntry, InspectOptions, Placement } from './operations/inspect.js';
-export { importKeys } from './operations/import-keys.js';
-export type { ImportOptions, ImportResult } from './operations/import-keys.js';
+export { importKeys, type ImportOptions, type ImportResult } from './operations/import-keys.js';
 export { count, list, listKeys } from './operations/list.js';
 export type { ListedKey, ListKeysOptions, ListOptions } from './operations/list.js';
-export { withLock } from './recipes/lock.js';
-export type { Lock, LockOptions } from './recipes/lock.js';
-export { mirror } from './recipes/mirror.js';
-export type { Mirror, MirrorOptions } from './recipes/mirror.js';
+export { withLock, type Lock, type LockOptions } from './recipes/lock.js';
+export { mirror, type Mirror, type MirrorOptions } from './recipes/mirror.js';
 export { claim, enqueue, release } from './operations/queue.js';
 export type {
   EnqueueOptions,
@@ -61,16 +51,13 @@ export type {
   ReleaseOptions,
   RetryOptions,
 } from './operations/queue.js';
-export { renew } from './operations/renewal.js';
-export type { RenewOptions } from './operations/renewal.js';
+export { renew, type RenewOptions } from './operations/renewal.js';
 export type { StandardSchema } from './standard-schema.js';
 export type { Token } from './transport/token-source.js';
-export { transaction } from './recipes/transaction.js';
-export type { Transaction } from './recipes/transaction.js';
+export { transaction, type Transaction } from './recipes/transaction.js';
 export type { CallOptions } from './transport/transport.js';
 export { verifyExport } from './operations/verify-export.js';
 export type { Difference, VerifyOptions, VerifyResult } from './operations/verify-export.js';
 export { watch, watchKeys } from './operations/watch.js';
 export type { Change, KeyChange, Watch, WatchKeysOptions, WatchOptions } from './operations/watch.js';
-export { consume } from './recipes/consume.js';
-export type { FailedJob, Job, ConsumeOptions } from './recipes/consume.js';
+export { consume, type FailedJob, type Job, type ConsumeOptions } from './recipes/consume.js';

@@ -93,9 +93,10 @@ export class JwtVerifier {
    * Checks a token's header and claims without verifying its signature, so that invalid tokens can be
    * rejected cheaply.
    *
-   * @throws {@link TokenRejectedError}
+   * @returns The token's issuer.
+   * @throws {@link TokenRejectedError} if the token is invalid.
    */
-  precheck(token: string, wallMs: number): void {
+  precheck(token: string, wallMs: number): KnownIssuer {
     const { header, payload } = parseToken(token);
     const issuer = this.issuers.get(payload.iss ?? '');
     if (issuer === undefined) throw new TokenRejectedError('The issuer of the token is not trusted.');
@@ -114,6 +115,7 @@ export class JwtVerifier {
       );
     if (findKey(issuer, header.kid) === undefined)
       throw new TokenRejectedError('The token is signed with a key that its issuer does not publish.');
+    return issuer;
   }
 
   /**
@@ -122,9 +124,7 @@ export class JwtVerifier {
    * @throws {@link TokenRejectedError} if the token is invalid.
    */
   async verify(token: string, wallMs: number): Promise<VerifiedClaims> {
-    this.precheck(token, wallMs);
-    const issuer = this.issuers.get(parseToken(token).payload.iss ?? '');
-    if (issuer === undefined) throw new TokenRejectedError('The issuer of the token is not trusted.');
+    const issuer = this.precheck(token, wallMs);
     try {
       const { payload, protectedHeader } = await jwtVerify(token, issuer.keySet, {
         issuer: issuer.issuer,

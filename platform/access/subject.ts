@@ -18,11 +18,8 @@ export function matchesSubject(subject: Subject, credential: Credential): boolea
   const { serviceAccount, issuer, audiences, claims } = credential.signed;
   if ('serviceAccount' in subject) {
     const { namespace, name } = subject.serviceAccount;
-    return (
-      serviceAccount !== null &&
-      matchesName(namespace, serviceAccount.namespace) &&
-      matchesName(name, serviceAccount.name)
-    );
+    if (serviceAccount === null) return false;
+    return matchesName(namespace, serviceAccount.namespace) && matchesName(name, serviceAccount.name);
   }
   if (!('oidc' in subject) || serviceAccount !== null) return false;
   const { oidc } = subject;

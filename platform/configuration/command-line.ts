@@ -39,9 +39,8 @@ export function parseCommandLine(
     .configureOutput({ writeOut: (text) => (printed += text), writeErr: () => undefined })
     .helpOption('-h, --help', 'show this help');
   if (program.version !== undefined) command.version(program.version, '--version', 'show the version');
-  command.addOption(
-    new Option('--config <FILE>', 'read settings from a YAML or JSON file').helpGroup('Options:'),
-  );
+  const configOption = new Option('--config <FILE>', 'read settings from a YAML or JSON file');
+  command.addOption(configOption.helpGroup('Options:'));
   for (const [key, setting] of Object.entries(settings)) {
     addSetting(command, key, setting, !commonOptions.includes(key));
   }
@@ -65,10 +64,8 @@ function addSetting(command: Command, key: string, setting: Setting<unknown>, is
     const isSwitch = setting.placeholder === '';
     const form = isSwitch && setting.defaultValue === true ? flag.replace('--', '--no-') : flag;
     const value = setting.presetText === undefined ? `<${setting.placeholder}>` : `[${setting.placeholder}]`;
-    const option = new Option(
-      isSwitch ? form : `${form} ${value}`,
-      setting.description + (isSwitch ? '' : shown),
-    );
+    const flags = isSwitch ? form : `${form} ${value}`;
+    const option = new Option(flags, setting.description + (isSwitch ? '' : shown));
     if (setting.presetText !== undefined) option.preset(setting.presetText);
     command.addOption(option.helpGroup(setting.group).hideHelp(isHidden || index > 0));
     if (isSwitch) command.addOption(new Option(opposite(form)).hideHelp());

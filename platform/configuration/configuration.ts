@@ -58,8 +58,8 @@ export function readConfiguration<S extends Settings>(
   const sources: Sources = { given: new Map(), problems: [], warnings: [], deprecations: [] };
   // Read the sources from lowest to highest precedence: later ones overwrite earlier ones.
   const configFile = commandLine.configFile ?? input.environment[`${environmentPrefix}CONFIG`] ?? '';
-  if (configFile !== '') readFileInto(sources, settings, configFile, input.readFile);
-  readEnvironmentInto(sources, settings, input.environment);
+  if (configFile !== '') readFileInto(sources, settings, configFile, input);
+  readEnvironmentInto(sources, settings, input);
   merge(sources, settings, (name) => commandLine.texts.get(name), flagName);
   return parseValues(settings, sources);
 }
@@ -84,11 +84,8 @@ function merge(
       const text = lookUp(name);
       if (text === undefined) return [];
       const isDeprecated = !current.includes(name);
-      return {
-        text: isDeprecated ? toCurrentSettingValue(key, text) : text,
-        origin: originOf(name),
-        isDeprecated,
-      };
+      const currentText = isDeprecated ? toCurrentSettingValue(key, text) : text;
+      return { text: currentText, origin: originOf(name), isDeprecated };
     });
     if (first === undefined) continue;
     const conflicting = others.find(({ text }) => text !== first.text);
@@ -119,15 +116,10 @@ function parseValues<S extends Settings>(settings: S, sources: Sources): Configu
   return { type: 'values', values: values as SettingValues<S>, given: texts, warnings, deprecations };
 }
 
-function readFileInto(
-  sources: Sources,
-  settings: Settings,
-  path: string,
-  readFile: (path: string) => string,
-): void {
+function readFileInto(sources: Sources, settings: Settings, path: string, input: ConfigurationInput): void {
   let document: unknown;
   try {
-    document = parseYaml(readFile(path));
+    document = parseYaml(input.readFile(path));
   } catch (error) {
     sources.problems.push(`config file ${path} cannot be read: ${firstLine(error)}`);
     return;
@@ -166,12 +158,11 @@ function toSettingText(value: unknown): string | null {
 function readEnvironmentInto(
   sources: Sources,
   settings: Settings,
-  environment: ConfigurationInput['environment'],
+  { environment }: ConfigurationInput,
 ): void {
   merge(sources, settings, (name) => environment[environmentVariableName(name)], environmentVariableName);
-  const known = new Set(
-    ['config', ...Object.keys(settings).flatMap(acceptedSettingNames)].map(environmentVariableName),
-  );
+  const knownNames = ['config', ...Object.keys(settings).flatMap(acceptedSettingNames)];
+  const known = new Set(knownNames.map(environmentVariableName));
   // Unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes injects
   // variables for Services.
   for (const name of Object.keys(environment)) {

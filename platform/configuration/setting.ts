@@ -46,12 +46,7 @@ export interface Range {
 const unbounded: Range = { min: 0, max: Number.MAX_SAFE_INTEGER };
 
 /** Checks that `value` is an integer within `range`. `format` formats the bounds in the error message. */
-function checkRange(
-  value: number,
-  range: Range,
-  text: string,
-  format: (bound: number) => string = String,
-): number {
+function checkRange(value: number, range: Range, text: string, format: (bound: number) => string): number {
   if (!Number.isSafeInteger(value)) throw new SettingError(`must be an integer, not '${text}'`);
   if (value >= range.min && value <= range.max) return value;
   const upperBound = range.max === Number.MAX_SAFE_INTEGER ? '' : ` and at most ${format(range.max)}`;
@@ -60,7 +55,7 @@ function checkRange(
 
 export function parseInteger(text: string, range: Range = unbounded): number {
   if (!/^\d{1,16}$/.test(text.trim())) throw new SettingError(`must be an integer, not '${text}'`);
-  return checkRange(Number(text), range, text);
+  return checkRange(Number(text), range, text, String);
 }
 
 const dayMs = 86_400_000;
@@ -91,47 +86,37 @@ interface CommonOptions {
   group?: string;
 }
 
-function commonFields({ description, group }: CommonOptions) {
-  return { description, group: group ?? 'Options:' };
+type NumberOptions = CommonOptions & { default: number; range?: Range };
+
+function defineSetting<T>(
+  options: CommonOptions & { default: T; range?: Range },
+  placeholder: string,
+  defaultText: string | null,
+  parse: (text: string) => T,
+): Setting<T> {
+  const { description, group = 'Options:', default: defaultValue, range } = options;
+  return { description, group, placeholder, defaultText, defaultValue, range, parse };
 }
 
-export function integerSetting(options: CommonOptions & { default: number; range?: Range }): Setting<number> {
-  return {
-    ...commonFields(options),
-    placeholder: 'N',
-    defaultText: String(options.default),
-    defaultValue: options.default,
-    range: options.range,
-    parse: (text) => parseInteger(text, options.range),
-  };
+export function integerSetting(options: NumberOptions): Setting<number> {
+  return defineSetting(options, 'N', String(options.default), (text) => parseInteger(text, options.range));
 }
 
 /** Defines a setting for a number from 0 to 1. */
 export function ratioSetting(options: CommonOptions & { default: number }): Setting<number> {
-  return {
-    ...commonFields(options),
-    placeholder: 'RATIO',
-    defaultText: String(options.default),
-    defaultValue: options.default,
-    parse(input) {
-      if (/^(?:0(?:\.\d{1,9})?|1(?:\.0+)?)$/.test(input)) return Number(input);
-      throw new SettingError(`must be a number from 0 to 1, such as 0.01, not '${input}'`);
-    },
-  };
+  return defineSetting(options, 'RATIO', String(options.default), (input) => {
+    if (/^(?:0(?:\.\d{1,9})?|1(?:\.0+)?)$/.test(input)) return Number(input);
+    throw new SettingError(`must be a number from 0 to 1, such as 0.01, not '${input}'`);
+  });
 }
 
 /** Defines a duration setting, in milliseconds. Its key must end in `Ms`. */
 export function durationSetting(
   options: CommonOptions & { defaultMs: number; range?: Range },
 ): Setting<number> {
-  return {
-    ...commonFields(options),
-    placeholder: 'TIME',
-    defaultText: formatDuration(options.defaultMs),
-    defaultValue: options.defaultMs,
-    range: options.range,
-    parse: (text) => parseDurationMs(text, options.range),
-  };
+  const { defaultMs, range } = options;
+  const parse = (text: string) => parseDurationMs(text, range);
+  return defineSetting({ ...options, default: defaultMs }, 'TIME', formatDuration(defaultMs), parse);
 }
 
 export function formatDuration(valueMs: number): string {
@@ -145,79 +130,48 @@ function formatBytes(value: number): string {
 }
 
 /** Defines a size setting, in bytes. */
-export function byteSizeSetting(
-  options: CommonOptions & { default: number; range?: Range },
-): Setting<number> {
-  const { default: value } = options;
-  return {
-    ...commonFields(options),
-    placeholder: 'SIZE',
-    defaultText: formatBytes(value),
-    defaultValue: value,
-    range: options.range,
-    parse: (text) => parseBytes(text, options.range),
-  };
+export function byteSizeSetting(options: NumberOptions): Setting<number> {
+  const parse = (text: string) => parseBytes(text, options.range);
+  return defineSetting(options, 'SIZE', formatBytes(options.default), parse);
 }
 
 /** Defines a string setting. With `default: null`, its value is null unless it is given. */
 export function stringSetting<D extends string | null>(
   options: CommonOptions & { default: D; placeholder: string; pattern?: RegExp; expected?: string },
 ): Setting<D | string> {
-  return {
-    ...commonFields(options),
-    placeholder: options.placeholder,
-    defaultText: options.default,
-    defaultValue: options.default,
-    parse(input) {
-      if (input === '') throw new SettingError('must not be empty');
-      if (options.pattern === undefined || options.pattern.test(input)) return input;
-      throw new SettingError(`must be ${options.expected ?? 'in a valid format'}, not '${input}'`);
-    },
-  };
+  return defineSetting<D | string>(options, options.placeholder, options.default, (input) => {
+    if (input === '') throw new SettingError('must not be empty');
+    if (options.pattern === undefined || options.pattern.test(input)) return input;
+    throw new SettingError(`must be ${options.expected ?? 'in a valid format'}, not '${input}'`);
+  });
 }
 
 export function enumSetting<const C extends string>(
   options: CommonOptions & { default: C; choices: readonly C[] },
 ): Setting<C> {
-  return {
-    ...commonFields(options),
-    placeholder: options.choices.join('|'),
-    defaultText: options.default,
-    defaultValue: options.default,
-    parse(input) {
-      const chosen = options.choices.find((candidate) => candidate === input);
-      if (chosen !== undefined) return chosen;
-      throw new SettingError(`must be one of ${options.choices.join(', ')}, not '${input}'`);
-    },
-  };
+  return defineSetting(options, options.choices.join('|'), options.default, (input) => {
+    const chosen = options.choices.find((candidate) => candidate === input);
+    if (chosen !== undefined) return chosen;
+    throw new SettingError(`must be one of ${options.choices.join(', ')}, not '${input}'`);
+  });
 }
 
 /**
  * Defines a boolean setting: `--name` or `--no-name` on the command line, and `true` or `false` elsewhere.
  */
 export function booleanSetting(options: CommonOptions & { default: boolean }): Setting<boolean> {
-  return {
-    ...commonFields(options),
-    placeholder: '',
-    defaultText: String(options.default),
-    defaultValue: options.default,
-    parse(input) {
-      if (input === 'true' || input === '1') return true;
-      if (input === 'false' || input === '0') return false;
-      throw new SettingError(`must be true or false, not '${input}'`);
-    },
-  };
+  return defineSetting(options, '', String(options.default), (input) => {
+    if (input === 'true' || input === '1') return true;
+    if (input === 'false' || input === '0') return false;
+    throw new SettingError(`must be true or false, not '${input}'`);
+  });
 }
 
 /** Defines a list setting. Items are separated by commas; the configuration file also accepts a list. */
 export function listSetting<T>(
   options: CommonOptions & { placeholder: string; parseItem: (text: string) => T },
 ): Setting<T[]> {
-  return {
-    ...commonFields(options),
-    placeholder: options.placeholder,
-    defaultText: null,
-    defaultValue: [],
-    parse: (input) => (input === '' ? [] : input.split(',').map((item) => options.parseItem(item.trim()))),
-  };
+  return defineSetting<T[]>({ ...options, default: [] }, options.placeholder, null, (input) =>
+    input === '' ? [] : input.split(',').map((item) => options.parseItem(item.trim())),
+  );
 }

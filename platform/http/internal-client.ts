@@ -7,6 +7,7 @@ import { request, type IncomingMessage } from 'node:http';
 import { internalAuthorizationHeader } from '../access/internal-token.js';
 import { dial } from '../stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../stream/cluster-keys.js';
+import { readAtMost } from '../read-at-most.js';
 
 export interface InternalRequest {
   url: string;
@@ -43,7 +44,7 @@ export async function fetchFromProcess(keys: ClusterKeys, options: InternalReque
     }
     return read(response, options.maxBytes);
   }
-  throw new Error('the process did not respond', { cause });
+  throw new Error(`the process at ${options.url} did not respond`, { cause });
 }
 
 async function send(
@@ -72,12 +73,7 @@ async function read(response: IncomingMessage, maxBytes: number): Promise<unknow
     response.destroy();
     throw new HttpStatusError(response.statusCode ?? 0);
   }
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > maxBytes) throw new Error(`the response is larger than ${maxBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return JSON.parse(Buffer.concat(chunks).toString('utf8')) as unknown;
+  const body = await readAtMost(response, maxBytes);
+  if (body === null) throw new Error(`the response is larger than ${maxBytes} bytes`);
+  return JSON.parse(body.toString('utf8')) as unknown;
 }

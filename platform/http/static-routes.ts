@@ -41,10 +41,6 @@ export function serveStaticAssets(router: IRouter, paths: RegExp, page: StaticAs
 function sendFile(request: Request, response: Response, file: StaticAsset): void {
   response.set({ ...uiSecurityHeaders, ETag: file.entityTag, 'Cache-Control': 'no-cache' });
   const known = request.get('If-None-Match')?.split(',') ?? [];
-  if (known.some((tag) => tag.trim().replace(/^W\//, '') === file.entityTag)) {
-    response.status(304).end();
-    return;
-  }
-  response.set('Content-Type', file.contentType);
-  response.send(file.content);
+  if (known.some((tag) => tag.trim().replace(/^W\//, '') === file.entityTag)) response.status(304).end();
+  else response.set('Content-Type', file.contentType).send(file.content);
 }

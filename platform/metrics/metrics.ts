@@ -139,21 +139,11 @@ class ExternalHistogram extends Histogram {
   }
 }
 
-interface Line {
-  metricName: string;
-  labels: Labels;
-  value: number;
-}
-
-function toLines(name: string, labels: Labels, distribution: BucketHistogram): Line[] {
+function toLines(name: string, labels: Labels, distribution: BucketHistogram) {
   const counts = distribution.cumulative();
   const lines = counts.map((value, index) => {
-    const le = distribution.bounds[index];
-    return {
-      metricName: `${name}_bucket`,
-      labels: { ...labels, le: le === undefined ? '+Inf' : String(le) },
-      value,
-    };
+    const le = String(distribution.bounds[index] ?? '+Inf');
+    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value };
   });
   return [
     ...lines,

@@ -53,8 +53,8 @@ export class ClusterKeys {
    */
   replace(text: string, source: string): boolean {
     if (text === this.text) return false;
-    const lines = text.split('\n').filter((line) => line.trim() !== '');
-    const secrets = lines.map((line) => line.trim());
+    const lines = text.split('\n').map((line) => line.trim());
+    const secrets = lines.filter((line) => line !== '');
     if (secrets.length < 1 || secrets.length > maxKeys || !secrets.every((line) => keyPattern.test(line))) {
       throw new ClusterKeyError(`${source} must contain one or two lines of 64 hexadecimal digits`);
     }

@@ -110,7 +110,7 @@ export class FrameParser {
     const code = view.getUint16(6);
     if (code === connectionPurposes.stream) return 'stream';
     if (code === connectionPurposes.probe) return 'probe';
-    throw new WireError(`unknown connection purpose ${code}`);
+    throw new WireError(`the peer declared the unknown connection purpose ${code}`);
   }
 
   private readLength(): number {

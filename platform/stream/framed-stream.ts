@@ -72,14 +72,8 @@ export function streamSettings(
 ): StreamSettings {
   const { maxPeerQueueBytes: maxQueueBytes, peerIdleTimeoutMs: idleTimeoutMs } = limits;
   const now = () => clock.now();
-  return {
-    maxQueueBytes,
-    idleTimeoutMs,
-    now,
-    endOfTick,
-    keepalive: new KeepaliveTimer(idleTimeoutMs, now),
-    traffic,
-  };
+  const keepalive = new KeepaliveTimer(idleTimeoutMs, now);
+  return { maxQueueBytes, idleTimeoutMs, now, endOfTick, keepalive, traffic };
 }
 
 export interface StreamClosure {

@@ -31,16 +31,14 @@ export class FileBackedClusterKeys extends ClusterKeys {
   }
 
   private read(): boolean {
-    return this.replace(this.contents(), this.file);
-  }
-
-  private contents(): string {
+    let text: string;
     try {
-      return readFileSync(this.file, 'utf8');
+      text = readFileSync(this.file, 'utf8');
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw new ClusterKeyError(`the cluster key cannot be read: ${reason}`, { cause: error });
     }
+    return this.replace(text, this.file);
   }
 }
 

@@ -138,11 +138,8 @@ export class StreamDialer {
     }
     const rejection = validateHelloResponse(this.options.self, hello, this.expectedId);
     if (rejection !== null) {
-      this.reject(
-        stream,
-        rejection,
-        `the peer identifies as ${hello.role} ${hello.id} of cluster ${hello.clusterId}`,
-      );
+      const detail = `the peer identifies as ${hello.role} ${hello.id} of cluster ${hello.clusterId}`;
+      this.reject(stream, rejection, detail);
       return;
     }
     timer.cancel();

@@ -3,8 +3,7 @@
  * responds at an address.
  */
 import { dial } from './transport.js';
-import type { ClusterKeys } from './cluster-keys.js';
-import { FramedStream, type StreamSettings } from './framed-stream.js';
+import { FramedStream } from './framed-stream.js';
 import {
   encodeHello,
   validateHelloResponse,
@@ -13,12 +12,9 @@ import {
   type HandshakeIdentity,
 } from './handshake.js';
 import type { ProbeOutcome } from '../../core/control/control-event.js';
-import type { Address } from './stream-dialer.js';
+import type { Address, DialerOptions } from './stream-dialer.js';
 
-export interface ProbeOptions {
-  self: HandshakeIdentity;
-  keys: ClusterKeys;
-  settings: StreamSettings;
+export interface ProbeOptions extends Pick<DialerOptions, 'self' | 'keys' | 'settings'> {
   timeoutMs: number;
 }
 

@@ -6,8 +6,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { listenOn } from '../listen.js';
 import { accept } from './transport.js';
-import type { ClusterKeys } from './cluster-keys.js';
-import { FramedStream, type StreamSettings } from './framed-stream.js';
+import { FramedStream } from './framed-stream.js';
 import {
   encodeAnonymousHello,
   encodeHello,
@@ -15,23 +14,13 @@ import {
   ProtocolVersionError,
   parseHello,
   type HandshakeRejection,
-  type HandshakeIdentity,
 } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
 import type { Hello } from '../../core/protocol/messages/peer-message.js';
-import type { Logger } from '../logger.js';
-import type { StreamMetrics } from './stream-metrics.js';
-import type { Address } from './stream-dialer.js';
+import type { Address, DialerOptions } from './stream-dialer.js';
 
-export interface StreamServerOptions {
-  self: HandshakeIdentity;
-  keys: ClusterKeys;
-  settings: StreamSettings;
-  /** Timeout from accepting the connection until the peer's `Hello` is received. */
-  helloTimeoutMs: number;
-  logger: Logger;
-  metrics: StreamMetrics;
-}
+/** The options of a dialer, except that `helloTimeoutMs` counts from when the connection is accepted. */
+export type StreamServerOptions = Omit<DialerOptions, 'connectTimeoutMs'>;
 
 export interface StreamServerHandler {
   /**
@@ -82,10 +71,8 @@ export class StreamServer {
     const { keys, helloTimeoutMs, logger, metrics } = this.options;
     const onPlaintext = () => {
       metrics.countRejected('no_cluster_key');
-      logger.warn('peer connection rejected', {
-        from: socket.remoteAddress,
-        reason: 'the peer did not use a cluster key',
-      });
+      const reason = 'the peer did not use a cluster key';
+      logger.warn('peer connection rejected', { from: socket.remoteAddress, reason });
       socket.destroy();
     };
     accept(socket, keys, helloTimeoutMs, (transport) => this.accepted(transport), onPlaintext);

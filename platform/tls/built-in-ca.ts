@@ -67,15 +67,15 @@ export function isValidCertificate(
     const certificate = new X509Certificate(cert);
     const issuer = new X509Certificate(ca.cert);
     const altNames = certificate.subjectAltName?.split(', ').map((name) => name.replace(/^DNS:/, '')) ?? [];
+    const isCovered = (name: string) =>
+      altNames.includes(name) || (isIP(name) !== 0 && certificate.checkIP(name) !== undefined);
+    // A certificate cannot outlive its CA, so renewal would not extend one that expires with the CA.
+    const requiredUntil = Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo));
     return (
-      // A certificate cannot outlive its CA, so renewal would not extend one that expires with the CA.
-      Date.parse(certificate.validTo) >=
-        Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo)) &&
+      Date.parse(certificate.validTo) >= requiredUntil &&
       certificate.verify(issuer.publicKey) &&
       certificate.checkPrivateKey(createPrivateKey(key)) &&
-      names.every(
-        (name) => altNames.includes(name) || (isIP(name) !== 0 && certificate.checkIP(name) !== undefined),
-      )
+      names.every(isCovered)
     );
   } catch {
     return false;
@@ -86,11 +86,8 @@ export function isValidCertificate(
 export function isValidCa({ cert, key }: CertificateWithKey, now: number): boolean {
   try {
     const certificate = new X509Certificate(cert);
-    return (
-      certificate.ca &&
-      Date.parse(certificate.validTo) > now &&
-      certificate.checkPrivateKey(createPrivateKey(key))
-    );
+    const isUnexpired = Date.parse(certificate.validTo) > now;
+    return certificate.ca && isUnexpired && certificate.checkPrivateKey(createPrivateKey(key));
   } catch {
     return false;
   }

@@ -92,10 +92,8 @@ function encodeTime(ms: number): Buffer {
 }
 
 function keyIdOf(key: KeyObject): Buffer {
-  return createHash('sha256')
-    .update(key.export({ type: 'spki', format: 'der' }))
-    .digest()
-    .subarray(0, 20);
+  const encoded = key.export({ type: 'spki', format: 'der' });
+  return createHash('sha256').update(encoded).digest().subarray(0, 20);
 }
 
 function addressBytes(address: string): Buffer {

@@ -142,7 +142,7 @@ function validate(cert: string, key: string): { startsAt: number; expiresAt: num
     throw new Error('the private key does not match the certificate');
   const usages = certificate.keyUsage as string[] | undefined;
   if (usages?.some((usage) => serverUsages.includes(usage)) === false)
-    throw new Error('its extended key usage does not include serverAuth');
+    throw new Error('the extended key usage of the certificate does not include serverAuth');
   return { startsAt: Date.parse(certificate.validFrom), expiresAt: Date.parse(certificate.validTo) };
 }
 

@@ -20,13 +20,7 @@ import {
   ParentBasedSampler,
   TraceIdRatioBasedSampler,
 } from '@opentelemetry/sdk-trace-base';
-import {
-  isTraceparent,
-  type ActiveSpan,
-  type Attributes,
-  type Tracer,
-  type TracerOptions,
-} from './tracer.js';
+import { isTraceparent, type ActiveSpan, type Tracer, type TracerOptions } from './tracer.js';
 
 const maxQueuedSpans = 4_096;
 const exportIntervalMs = 1_000;
@@ -39,22 +33,18 @@ export class OpenTelemetryTracer implements Tracer {
 
   constructor({ endpoint, ratio, service, instance }: TracerOptions & { endpoint: string }) {
     const exporter = new OTLPTraceExporter({ url: endpoint, timeoutMillis: sendTimeoutMs });
+    const batching = { maxQueueSize: maxQueuedSpans, scheduledDelayMillis: exportIntervalMs };
     this.provider = new BasicTracerProvider({
       resource: resourceFromAttributes({ 'service.name': service, 'service.instance.id': instance }),
       sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(ratio) }),
-      spanProcessors: [
-        new BatchSpanProcessor(exporter, {
-          maxQueueSize: maxQueuedSpans,
-          scheduledDelayMillis: exportIntervalMs,
-        }),
-      ],
+      spanProcessors: [new BatchSpanProcessor(exporter, batching)],
     });
     this.tracer = this.provider.getTracer('kvorum');
   }
 
   start(name: string, kind: keyof typeof kinds, parent: string, startedAtMs: number): ActiveSpan {
     const options = { kind: kinds[kind], startTime: toWallMs(startedAtMs) };
-    return new LibrarySpan(this.tracer.startSpan(name, options, parseParent(parent)));
+    return toActiveSpan(this.tracer.startSpan(name, options, parseParent(parent)));
   }
 
   async close(): Promise<void> {
@@ -62,19 +52,16 @@ export class OpenTelemetryTracer implements Tracer {
   }
 }
 
-class LibrarySpan implements ActiveSpan {
-  readonly traceparent: string;
-
-  constructor(private readonly span: Span) {
-    const { traceId, spanId, traceFlags } = span.spanContext();
-    this.traceparent = `00-${traceId}-${spanId}-${traceFlags.toString(16).padStart(2, '0')}`;
-  }
-
-  end(endedAtMs: number, attributes: Attributes, failure = ''): void {
-    this.span.setAttributes(attributes);
-    if (failure !== '') this.span.setStatus({ code: SpanStatusCode.ERROR, message: failure });
-    this.span.end(toWallMs(endedAtMs));
-  }
+function toActiveSpan(span: Span): ActiveSpan {
+  const { traceId, spanId, traceFlags } = span.spanContext();
+  return {
+    traceparent: `00-${traceId}-${spanId}-${traceFlags.toString(16).padStart(2, '0')}`,
+    end(endedAtMs, attributes, failure = '') {
+      span.setAttributes(attributes);
+      if (failure !== '') span.setStatus({ code: SpanStatusCode.ERROR, message: failure });
+      span.end(toWallMs(endedAtMs));
+    },
+  };
 }
 
 function parseParent(parent: string): Context {

@@ -39,20 +39,14 @@ export async function readList<Item>(config: KubeConfig, path: string, timeoutMs
     status = response.httpStatusCode;
     text = await response.body.text();
   } catch (cause) {
-    const errorOptions = { code: 'no-kubernetes', applied: 'nothing', cause } as const;
-    throw new UnavailableError(
-      `Cannot reach the Kubernetes API at ${server}: ${describeError(cause)}`,
-      errorOptions,
-    );
+    const message = `Cannot reach the Kubernetes API at ${server}: ${describeError(cause)}`;
+    throw new UnavailableError(message, { code: 'no-kubernetes', applied: 'nothing', cause });
   }
   const { items, message = text.slice(0, 200) } = parseList(text);
   if (status === 200 && items !== undefined) return items as Item[];
   const errorOptions = { code: 'refused-by-kubernetes', applied: 'nothing' } as const;
-  const isDenied = status === 401 || status === 403;
-  throw new (isDenied ? AccessError : UnavailableError)(
-    `Kubernetes API error: ${message} (${status})`,
-    errorOptions,
-  );
+  const errorClass = status === 401 || status === 403 ? AccessError : UnavailableError;
+  throw new errorClass(`Kubernetes API error: ${message} (${status})`, errorOptions);
 }
 
 function parseList(text: string): { items?: unknown[]; message?: string } {

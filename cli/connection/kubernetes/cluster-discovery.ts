@@ -41,9 +41,6 @@ export interface WorkerPod extends NamedObject {
   status?: { conditions?: { type: string; status: string }[] };
 }
 
-const clustersPath = (namespace: string) =>
-  `/apis/kvorum.dev/v1alpha1/namespaces/${namespace}/kvorumclusters`;
-
 export async function findCluster(
   options: ClusterSelectionOptions,
   timeoutMs: number,
@@ -51,16 +48,13 @@ export async function findCluster(
   const config = readKubeConfig(options.context);
   const context = config.getCurrentContext();
   const namespace = options.namespace ?? config.getContextObject(context)?.namespace ?? 'default';
-  const encodedNamespace = encodeURIComponent(namespace);
+  const namespacePath = `namespaces/${encodeURIComponent(namespace)}`;
   const location = `namespace ${namespace} of context ${context}`;
   const list = <Item>(path: string) => readList<Item>(config, path, timeoutMs);
-  const cluster =
-    options.cluster ??
-    requireSingleCluster(await list<NamedObject>(clustersPath(encodedNamespace)), location);
+  const clustersPath = `/apis/kvorum.dev/v1alpha1/${namespacePath}/kvorumclusters`;
+  const cluster = options.cluster ?? requireSingleCluster(await list<NamedObject>(clustersPath), location);
   const listPods = (selector: string) =>
-    list<WorkerPod>(
-      `/api/v1/namespaces/${encodedNamespace}/pods?labelSelector=${encodeURIComponent(selector)}`,
-    );
+    list<WorkerPod>(`/api/v1/${namespacePath}/pods?labelSelector=${encodeURIComponent(selector)}`);
   const endpoints = podEndpoints(await listPods(podSelector(cluster)));
   const controllers = async () => podEndpoints(await listPods(podSelector(cluster, 'operator')));
   if (endpoints.length === 0)
@@ -78,11 +72,8 @@ export function withSelectionFlags(options: ClusterSelectionOptions, command: st
   const [program = '', ...words] = command.split(' ');
   const isKvorum = program === 'kvorum';
   if (!isKvorum && program !== 'kubectl') return command;
-  const names = [
-    'context',
-    'namespace',
-    ...(isKvorum ? ['cluster'] : []),
-  ] as (keyof ClusterSelectionOptions)[];
+  const names: (keyof ClusterSelectionOptions)[] = ['context', 'namespace'];
+  if (isKvorum) names.push('cluster');
   const given = names.flatMap((name) => (options[name] === undefined ? [] : [`--${name}`, options[name]]));
   return [program, ...(isKvorum ? ['--kube'] : []), ...given, ...words].join(' ');
 }

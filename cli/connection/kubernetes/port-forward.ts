@@ -112,23 +112,9 @@ class PodStream extends Duplex {
   }
 
   // No-op socket methods that the HTTP client requires but `Duplex` lacks.
-  setKeepAlive(): this {
-    return this;
-  }
-
-  setNoDelay(): this {
-    return this;
-  }
-
-  setTimeout(): this {
-    return this;
-  }
-
-  ref(): this {
-    return this;
-  }
-
-  unref(): this {
-    return this;
-  }
+  readonly setKeepAlive = () => this;
+  readonly setNoDelay = () => this;
+  readonly setTimeout = () => this;
+  readonly ref = () => this;
+  readonly unref = () => this;
 }

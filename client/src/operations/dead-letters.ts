@@ -1,6 +1,6 @@
 /** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
 import type { Collection, WriteResult } from '../collection.js';
-import { ConflictError, InvalidRequestError } from '../errors.js';
+import { ConflictError, invalidRequestError } from '../errors.js';
 import { unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
 import { listKeys } from './list.js';
 import { deadLetterSegment, originalJobKey } from './queue-keys.js';
@@ -76,7 +76,7 @@ export async function redrive(
   const store = unwrapCollection(collection);
   if (onlyKey?.startsWith(queue + deadLetterSegment) === false) {
     const message = `${JSON.stringify(onlyKey)} is not in the dead-letter queue ${queue}${deadLetterSegment}`;
-    throw new InvalidRequestError(message, { code: 'malformed-key', applied: 'nothing' });
+    throw invalidRequestError(message, 'malformed-key');
   }
   let redriven = 0;
   const skipped: string[] = [];

@@ -36,10 +36,8 @@ export async function deleteKeys(
 ): Promise<number> {
   const store = unwrapCollection(collection);
   const fullPrefix = store.prefix + prefix;
-  const target = buildRequestTarget('/v1/keys', {
-    prefix: fullPrefix,
-    all: all && fullPrefix === '' ? 'true' : undefined,
-  });
+  const query = { prefix: fullPrefix, all: all && fullPrefix === '' ? 'true' : undefined };
+  const target = buildRequestTarget('/v1/keys', query);
   for (let deleted = 0; ;) {
     const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;
     const result = await requestJson<{ deleted: number; complete: boolean }>(store, call);

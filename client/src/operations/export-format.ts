@@ -2,7 +2,7 @@
  * The export file format: UTF-8 text with one JSON object per line. Each line is a row, except the trailer
  * (`{"end":true,"rows":2}`), which proves that the file is complete.
  */
-import { InvalidRequestError } from '../errors.js';
+import { invalidRequestError, type InvalidRequestError } from '../errors.js';
 import { upgradeRow } from './legacy-names.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
@@ -96,16 +96,13 @@ export async function* readExport(
     yield { number, text, row: fields as unknown as ExportRow };
   }
   if (isComplete || isPartial) return;
-  throw invalidLineError(
-    lastNumber + 1,
-    `the file is truncated: it ends after ${rows} rows without a trailer`,
-  );
+  const problem = `the file is truncated: it ends after ${rows} rows without a trailer`;
+  throw invalidLineError(lastNumber + 1, problem);
 }
 
 /** Returns the error for an invalid line of an export file. */
 export function invalidLineError(number: number, problem: string): InvalidRequestError {
-  const context = { code: 'invalid-export', applied: 'nothing' } as const;
-  return new InvalidRequestError(`Invalid export at line ${number}: ${problem}.`, context);
+  return invalidRequestError(`Invalid export at line ${number}: ${problem}.`, 'invalid-export');
 }
 
 /** Yields the lines that are not blank. */

@@ -2,7 +2,7 @@
 import type { Collection } from '../collection.js';
 import { KvorumError, UnsupportedError } from '../errors.js';
 import { formatTrailer, type ExportRow } from './export-format.js';
-import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { unwrapCollection, getJson } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** Options for {@link exportKeys}. `timeoutMs` applies to each request. */
@@ -40,17 +40,12 @@ export async function* exportKeys(
 ): AsyncGenerator<string, void, undefined> {
   const store = unwrapCollection(collection);
   const query = { prefix: store.prefix + prefix, omitExpiring: String(omitExpiring), limit: '1000' };
+  const callOptions = { signal, timeoutMs };
   let [rows, omitted] = [0, 0];
   let after: string | undefined;
   do {
-    const target = buildRequestTarget('/v1/export', { ...query, after });
-    const page = await requestJson<ExportPage>(store, {
-      method: 'GET',
-      target,
-      field: 'keys',
-      signal,
-      timeoutMs,
-    }).catch(rethrowUnsupported);
+    const response = getJson<ExportPage>(store, '/v1/export', { ...query, after }, 'keys', callOptions);
+    const page = await response.catch(rethrowUnsupported);
     if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
     rows += page.keys.length;
     omitted += page.omitted ?? 0;

@@ -1,14 +1,8 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
 import { rejectLegacyOptions } from './legacy-names.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
-import { ConflictError, InvalidRequestError } from '../errors.js';
-import {
-  requestJson,
-  unwrapCollection,
-  buildRequestTarget,
-  rowBytes,
-  type Row,
-} from '../transport/json-request.js';
+import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
+import { unwrapCollection, rowBytes, getRows, type Row } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -37,8 +31,6 @@ export interface UndoResult extends WriteResult {
   restored: string | undefined;
 }
 
-const details = { values: 'true', includeTtl: 'true' };
-
 interface HistoryRow extends Row {
   version: string;
   deleted?: true;
@@ -65,7 +57,9 @@ export async function* history(
   key: string,
   callOptions: CallOptions = {},
 ): AsyncGenerator<HistoryEntry, void, undefined> {
-  for await (const row of historyRows(unwrapCollection(collection), key, {}, callOptions)) {
+  const store = unwrapCollection(collection);
+  const query = { key: store.prefix + key };
+  for await (const row of getRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
   }
@@ -97,20 +91,18 @@ export async function undo(
   rejectLegacyOptions(options);
   const { to, ifMatch, ttl, owner, ...callOptions } = options;
   const store = unwrapCollection(collection);
-  const [latest, before] = await readLatestRows(store, key, { limit: '2', ...details }, callOptions);
+  const [latest, before] = await readLatestRows(store, key, { limit: '2' }, callOptions);
   if (latest === undefined) throw historyCompactedError(key);
   if (ifMatch !== undefined && ifMatch !== latest.version) {
-    const errorOptions = {
-      code: 'precondition-failed',
-      applied: 'nothing',
-      version: latest.version,
-    } as const;
-    throw new ConflictError(
-      `The latest version of ${JSON.stringify(key)} is ${latest.version}`,
-      errorOptions,
-    );
+    const { version } = latest;
+    const message = `The latest version of ${JSON.stringify(key)} is ${version}`;
+    throw new ConflictError(message, { code: 'precondition-failed', applied: 'nothing', version });
   }
-  const wanted = to === undefined ? before : await readVersionRow(store, key, to, callOptions);
+  let wanted = before;
+  if (to !== undefined) {
+    const range = { limit: '1', after: to.slice(to.indexOf('-') + 1) };
+    wanted = (await readLatestRows(store, key, range, callOptions)).find(({ version }) => version === to);
+  }
   const isAbsent = to === undefined && latest.created === true;
   if (wanted === undefined && !isAbsent) throw historyCompactedError(key);
   if (wanted === undefined || isAbsent || wanted.deleted === true) {
@@ -132,7 +124,7 @@ async function restoreValue(
   const hasExpiry = options.ttl !== undefined || options.owner !== undefined;
   if (!hasExpiry && expiring === true && latest.expiring !== true) {
     const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or owner to restore it`;
-    throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
+    throw invalidRequestError(message, 'expiry-required');
   }
   const condition = latest.deleted === true ? { ifAbsent: true } : { ifMatch: latest.version };
   const expiry = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
@@ -142,48 +134,23 @@ async function restoreValue(
   return (await store.send(call)).version ?? '';
 }
 
-async function readVersionRow(
-  store: HttpCollection<unknown>,
-  key: string,
-  version: string,
-  callOptions: CallOptions,
-): Promise<HistoryRow | undefined> {
-  const after = version.slice(version.indexOf('-') + 1);
-  const [row] = await readLatestRows(store, key, { limit: '1', ...details, after }, callOptions);
-  return row?.version === version ? row : undefined;
-}
-
+/** Returns up to `range.limit` versions of a key with their values, latest first. */
 async function readLatestRows(
   store: HttpCollection<unknown>,
   key: string,
-  parameters: Record<string, string>,
+  range: { limit: string; after?: string },
   callOptions: CallOptions,
 ): Promise<HistoryRow[]> {
+  const query = { ...range, values: 'true', includeTtl: 'true', key: store.prefix + key };
   const rows: HistoryRow[] = [];
-  for await (const row of historyRows(store, key, parameters, callOptions)) {
+  for await (const row of getRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
     rows.push(row);
     // Versions from before the key was created are not needed.
-    if (row.created === true || rows.length === Number(parameters.limit)) break;
+    if (row.created === true || rows.length === Number(range.limit)) break;
   }
   return rows;
 }
 
-async function* historyRows(
-  store: HttpCollection<unknown>,
-  key: string,
-  parameters: Record<string, string>,
-  callOptions: CallOptions,
-): AsyncGenerator<HistoryRow, void, undefined> {
-  let page: { versions: HistoryRow[]; nextAfter?: string } = { versions: [] };
-  do {
-    const after = page.nextAfter ?? parameters.after;
-    const target = buildRequestTarget('/v1/history', { ...parameters, key: store.prefix + key, after });
-    page = await requestJson(store, { ...callOptions, method: 'GET', target, field: 'versions' });
-    yield* page.versions;
-  } while (page.nextAfter !== undefined);
-}
-
 function historyCompactedError(key: string): InvalidRequestError {
-  const message = `No earlier version of ${JSON.stringify(key)} is retained`;
-  return new InvalidRequestError(message, { code: 'history-compacted', applied: 'nothing' });
+  return invalidRequestError(`No earlier version of ${JSON.stringify(key)} is retained`, 'history-compacted');
 }

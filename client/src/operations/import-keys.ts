@@ -1,6 +1,6 @@
 /** `importKeys`: stores the rows of an export file. */
 import type { Collection } from '../collection.js';
-import { InvalidRequestError, KvorumError, UnknownOutcomeError } from '../errors.js';
+import { KvorumError, UnknownOutcomeError, invalidRequestError } from '../errors.js';
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
 import { rethrowUnsupported } from './export-keys.js';
 import { rejectLegacyOptions } from './legacy-names.js';
@@ -94,10 +94,8 @@ export async function* groupLines(
   let group: ExportLine[] = [];
   let length = 0;
   for await (const line of lines) {
-    if (
-      group.length >= maxRequestRows ||
-      (group.length > 0 && length + line.text.length > maxRequestLength)
-    ) {
+    const isTooLong = group.length > 0 && length + line.text.length > maxRequestLength;
+    if (group.length >= maxRequestRows || isTooLong) {
       yield group;
       [group, length] = [[], 0];
     }
@@ -109,14 +107,10 @@ export async function* groupLines(
 
 /** @throws {@link InvalidRequestError} if a row names a key outside the collection. */
 export function requirePrefix(prefix: string, lines: readonly ExportLine[]): void {
-  const outside = lines.find(
-    ({ row }) => !row.key.startsWith(prefix) || row.owner?.startsWith(prefix) === false,
-  );
-  if (outside !== undefined)
-    throw invalidLineError(
-      outside.number,
-      `the row names a key outside the collection ${JSON.stringify(prefix)}`,
-    );
+  for (const { number, row } of lines) {
+    if (!row.key.startsWith(prefix) || row.owner?.startsWith(prefix) === false)
+      throw invalidLineError(number, `the row names a key outside the collection ${JSON.stringify(prefix)}`);
+  }
 }
 
 class ImportRun {
@@ -181,9 +175,8 @@ class ImportRun {
     const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
-    const response = await requestJsonWrite<ImportResponse>(this.store, keys, call, () => []).catch(
-      rethrowUnsupported,
-    );
+    const request = requestJsonWrite<ImportResponse>(this.store, keys, call, () => []);
+    const response = await request.catch(rethrowUnsupported);
     this.inFlight = [];
     for (const name of summedFields) this.result[name] += response[name] ?? 0;
     const { sampleKeys } = this.result;
@@ -223,7 +216,7 @@ class ImportRun {
       ? 'too many rows precede their owner; import the file again to store them'
       : `the owner of ${JSON.stringify(first.row.key)} does not exist or cannot own it`;
     const message = `Line ${first.number}: ${reason}. ${count} dependent rows were not stored; ${rows} other rows were.`;
-    if (rows === 0) throw new InvalidRequestError(message, { code: 'invalid-import', applied: 'nothing' });
+    if (rows === 0) throw invalidRequestError(message, 'invalid-import');
     throw new UnknownOutcomeError(message, { code: 'invalid-import', applied: 'unknown' });
   }
 
@@ -237,15 +230,12 @@ class ImportRun {
     const sentences = [this.withFileLines(error instanceof Error ? error.message : String(error))];
     if (rows > 0) sentences.push(`${rows} rows were stored, from lines 1 to ${this.lastLine}.`);
     else if (!isUncertain) sentences.push('Nothing was stored.');
-    if (isUncertain) sentences.push(`Rows up to line ${this.lastSentLine()} may have been stored.`);
+    const lastSentLine = Math.max(this.lastLine, ...this.inFlight.map(({ number }) => number));
+    if (isUncertain) sentences.push(`Rows up to line ${lastSentLine} may have been stored.`);
     const message = sentences.join(' ');
     if (cause !== undefined && rows === 0) return Object.assign(cause, { message });
     const { code = 'unreadable-source', requestId, attempts = 0 } = cause ?? {};
     return new UnknownOutcomeError(message, { code, requestId, attempts, applied: 'unknown', cause: error });
-  }
-
-  private lastSentLine(): number {
-    return Math.max(this.lastLine, ...this.inFlight.map(({ number }) => number));
   }
 
   /** Rewrites a worker's message about one request so that it refers to the file. */

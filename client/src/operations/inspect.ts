@@ -1,6 +1,6 @@
 /** Metadata for tools: a key's content type, TTL and placement, and the caller's permissions. */
 import type { Collection, Entry } from '../collection.js';
-import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { requestJson, unwrapCollection, getJson } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** Options for {@link inspect}. */
@@ -78,8 +78,7 @@ export function explain(
   callOptions: CallOptions = {},
 ): Promise<Placement> {
   const store = unwrapCollection(collection);
-  const target = buildRequestTarget('/v1/explain', { key: store.prefix + key });
-  return requestJson(store, { ...callOptions, method: 'GET', target, field: 'partition' });
+  return getJson(store, '/v1/explain', { key: store.prefix + key }, 'partition', callOptions);
 }
 
 /**
@@ -93,10 +92,6 @@ export function explain(
  * const { subject, rules } = await whoami(kv);
  */
 export function whoami(collection: Collection<unknown>, callOptions: CallOptions = {}): Promise<Identity> {
-  return requestJson(unwrapCollection(collection), {
-    ...callOptions,
-    method: 'GET',
-    target: '/v1/whoami',
-    field: 'subject',
-  });
+  const store = unwrapCollection(collection);
+  return requestJson(store, { ...callOptions, method: 'GET', target: '/v1/whoami', field: 'subject' });
 }

@@ -1,5 +1,5 @@
 /** Handles the names of release 0.2.0: translates its JSON fields, and rejects its client options. */
-import { InvalidRequestError } from '../errors.js';
+import { invalidRequestError } from '../errors.js';
 
 type Fields = Record<string, unknown>;
 
@@ -26,8 +26,7 @@ const legacyFields = {
 export function rejectLegacyOptions(options: object): void {
   for (const [former, current] of Object.entries(legacyOptions)) {
     if ((options as Fields)[former] === undefined) continue;
-    const errorOptions = { code: 'malformed-request', applied: 'nothing' } as const;
-    throw new InvalidRequestError(`The option "${former}" was renamed to "${current}"`, errorOptions);
+    throw invalidRequestError(`The option "${former}" was renamed to "${current}"`);
   }
 }
 

@@ -1,14 +1,9 @@
 /** `list`, `listKeys` and `count`: paginated listing and counting of a collection's keys. */
 import type { Collection, Entry } from '../collection.js';
 import { InvalidValueError } from '../errors.js';
-import {
-  requestJson,
-  unwrapCollection,
-  buildRequestTarget,
-  decodeRowValue,
-  type Row,
-} from '../transport/json-request.js';
+import { unwrapCollection, decodeRowValue, getJson, getRows, type Row } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
+import type { HttpCollection } from '../http-collection.js';
 
 /** Options shared by the listing functions. `timeoutMs` applies to each page. */
 interface RangeOptions extends CallOptions {
@@ -51,11 +46,6 @@ export interface ListedKey {
 /** A row of a listing response. For a common prefix, `prefix` is set instead of `key`. */
 export type ListedRow = Row & { prefix?: string };
 
-interface Page {
-  keys: ListedRow[];
-  nextAfter?: string;
-}
-
 /**
  * Lists entries in byte order of their keys, fetching pages on demand. The listing is not a snapshot: each
  * entry reflects some moment during the listing, and a key that exists throughout appears exactly once.
@@ -73,7 +63,7 @@ export async function* list<Value>(
   { onInvalid, ...options }: ListOptions = {},
 ): AsyncGenerator<Entry<Value>, void, undefined> {
   const store = unwrapCollection(collection);
-  for await (const row of listRows(collection, { ...options, values: 'true' })) {
+  for await (const row of listRows(store, { ...options, values: 'true' })) {
     const { version = '' } = row;
     let value: Value;
     try {
@@ -101,9 +91,9 @@ export async function* listKeys(
   collection: Collection<unknown>,
   options: ListKeysOptions = {},
 ): AsyncGenerator<ListedKey, void, undefined> {
-  const { prefix } = unwrapCollection(collection);
-  for await (const row of listRows(collection, options)) {
-    yield { key: (row.prefix ?? row.key).slice(prefix.length), version: row.version };
+  const store = unwrapCollection(collection);
+  for await (const row of listRows(store, options)) {
+    yield { key: (row.prefix ?? row.key).slice(store.prefix.length), version: row.version };
   }
 }
 
@@ -122,38 +112,18 @@ export async function count(
   { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
 ): Promise<number> {
   const store = unwrapCollection(collection);
-  const target = buildRequestTarget('/v1/keys', { prefix: store.prefix + prefix, count: 'true' });
-  const call = { method: 'GET', target, field: 'count', signal, timeoutMs } as const;
-  return (await requestJson<{ count: number }>(store, call)).count;
+  const query = { prefix: store.prefix + prefix, count: 'true' };
+  return (await getJson<{ count: number }>(store, '/v1/keys', query, 'count', { signal, timeoutMs })).count;
 }
 
 /** Yields the raw rows of a listing, whose keys include the collection's prefix. */
-export async function* listRows(
-  collection: Collection<unknown>,
-  {
-    prefix = '',
-    reverse = false,
-    after: start,
-    pageSize,
-    delimiter,
-    values,
-    signal,
-    timeoutMs,
-  }: ListKeysOptions & { values?: string },
+export function listRows(
+  store: HttpCollection<unknown>,
+  options: ListKeysOptions & { values?: string },
 ): AsyncGenerator<ListedRow, void, undefined> {
-  const store = unwrapCollection(collection);
-  let after = start === undefined ? undefined : store.prefix + start;
-  do {
-    const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
-    const target = buildRequestTarget('/v1/keys', {
-      ...range,
-      delimiter,
-      values,
-      after,
-      limit: pageSize?.toString(),
-    });
-    const page = await requestJson<Page>(store, { method: 'GET', target, field: 'keys', signal, timeoutMs });
-    yield* page.keys;
-    after = page.nextAfter;
-  } while (after !== undefined);
+  const { prefix = '', reverse = false, pageSize, delimiter, values, signal, timeoutMs } = options;
+  const after = options.after === undefined ? undefined : store.prefix + options.after;
+  const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
+  const query = { ...range, delimiter, values, after, limit: pageSize?.toString() };
+  return getRows(store, '/v1/keys', query, 'keys', { signal, timeoutMs });
 }

@@ -4,7 +4,7 @@
  */
 import { acquire } from '../recipes/acquire.js';
 import type { Collection, Entry, WriteResult } from '../collection.js';
-import { InvalidRequestError } from '../errors.js';
+import { invalidRequestError } from '../errors.js';
 import type { ClockReading } from '../recipes/keepalive-timing.js';
 import { unwrapCollection, buildRequestTarget, decodeRowValue, type Row } from '../transport/json-request.js';
 import { readClocks } from '../recipes/keepalive.js';
@@ -150,10 +150,7 @@ export async function release(
   job: WriteResult,
   { delay, cancel = false, minAttempt, ...callOptions }: ReleaseOptions = {},
 ): Promise<Released> {
-  if (cancel && delay !== undefined) {
-    const errorOptions = { code: 'malformed-request', applied: 'nothing' } as const;
-    throw new InvalidRequestError('Specify either cancel or delay, not both', errorOptions);
-  }
+  if (cancel && delay !== undefined) throw invalidRequestError('Specify either cancel or delay, not both');
   const store = unwrapCollection(collection);
   const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
   const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
@@ -190,11 +187,8 @@ export function requestDelivery(
     if (response.status === 204) return undefined;
     const { attempt = 1, ...row } = parseJob(response);
     const job = { key: row.key.slice(prefix.length), version: row.version, attempt };
-    return {
-      job,
-      row,
-      since: { monotonicMs: monotonicMs + response.waitedMs, wallMs: wallMs + response.waitedMs },
-    };
+    const since = { monotonicMs: monotonicMs + response.waitedMs, wallMs: wallMs + response.waitedMs };
+    return { job, row, since };
   };
   return acquire(signal, send, async (unwanted, releaseLimits) => {
     if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });

@@ -3,7 +3,7 @@ import { executeBatchRows, type ResultRow } from './batch-requests.js';
 import type { Collection } from '../collection.js';
 import { readExport, type ExportRow, type ExportSource } from './export-format.js';
 import { groupLines, requirePrefix } from './import-keys.js';
-import { requestJson, unwrapCollection, buildRequestTarget, rowBytes } from '../transport/json-request.js';
+import { unwrapCollection, buildRequestTarget, rowBytes, getJson } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -124,13 +124,8 @@ async function isPermanent(
 ): Promise<boolean> {
   if (owner !== undefined) {
     // Only an export reveals the owner of a key.
-    const target = buildRequestTarget('/v1/export', { prefix: key, limit: '1' });
-    const { keys } = await requestJson<{ keys: ExportRow[] }>(store, {
-      ...callOptions,
-      method: 'GET',
-      target,
-      field: 'keys',
-    });
+    const query = { prefix: key, limit: '1' };
+    const { keys } = await getJson<{ keys: ExportRow[] }>(store, '/v1/export', query, 'keys', callOptions);
     return keys.some((found) => found.key === key && found.owner === undefined && found.ttl === undefined);
   }
   const target = buildRequestTarget('/v1/kv', { key, includeTtl: 'true' });

@@ -10,6 +10,7 @@ import {
   buildRequestTarget,
   decodeRowValue,
   type Row,
+  type Query,
 } from '../transport/json-request.js';
 import { listRows } from './list.js';
 import { isNewerVersion } from '../transport/session-versions.js';
@@ -74,7 +75,6 @@ export interface WatchKeysOptions extends WatchLimits {
 }
 
 type ChangeRow = Row & { version?: string; deleted?: true; expired?: true };
-type Query = Record<string, string | undefined>;
 
 interface PollResult {
   changes: ChangeRow[];
@@ -105,11 +105,11 @@ const defaultTimeoutMs = 60_000;
  */
 export function watch<Value>(
   collection: Collection<Value>,
-  { prefix = '', initial = false, ...options }: WatchOptions = {},
+  { prefix = '', initial = false, signal, timeoutMs = defaultTimeoutMs }: WatchOptions = {},
 ): Watch<Change<Value>> {
   const store = unwrapCollection(collection);
   const query = { prefix: store.prefix + prefix, values: 'true' };
-  const callOptions = withDefaultTimeout(options);
+  const callOptions = { signal, timeoutMs };
   const start = currentCursor(store, query, callOptions);
   // With `initial`, the listing includes the writes that precede the starting position.
   if (!initial) store.transport.delayWritesUntil(start);
@@ -118,7 +118,7 @@ export function watch<Value>(
       // The listing is newer than the cursor, so the changes that it already shows are skipped.
       const listed = new Map<string, string>();
       if (initial) {
-        for await (const row of listRows(collection, { ...callOptions, prefix, values: 'true' })) {
+        for await (const row of listRows(store, { ...callOptions, prefix, values: 'true' })) {
           listed.set(row.key, row.version ?? '');
           yield await decodedChange(store, row);
         }
@@ -151,14 +151,12 @@ export function watch<Value>(
  * @example
  * for await (const { key } of watchKeys(kv, { prefix: 'images/' })) cache.delete(key);
  */
-export function watchKeys(
-  collection: Collection<unknown>,
-  { key, prefix = key === undefined ? '' : undefined, ...options }: WatchKeysOptions = {},
-): Watch<KeyChange> {
+export function watchKeys(collection: Collection<unknown>, options: WatchKeysOptions = {}): Watch<KeyChange> {
+  const { key, prefix = key === undefined ? '' : undefined, signal, timeoutMs = defaultTimeoutMs } = options;
   const store = unwrapCollection(collection);
   const absolute = (name: string | undefined) => (name === undefined ? name : store.prefix + name);
   const query = { key: absolute(key), prefix: absolute(prefix) };
-  const callOptions = withDefaultTimeout(options);
+  const callOptions = { signal, timeoutMs };
   const start = currentCursor(store, query, callOptions);
   store.transport.delayWritesUntil(start);
   async function* events(): AsyncGenerator<KeyChange, never, undefined> {
@@ -178,18 +176,13 @@ function withReady<Event>(
   return Object.assign(events, { ready });
 }
 
-function withDefaultTimeout({ signal, timeoutMs = defaultTimeoutMs }: WatchLimits) {
-  return { signal, timeoutMs };
+interface Limits {
+  signal: AbortSignal | undefined;
+  timeoutMs: number;
 }
 
-type Limits = ReturnType<typeof withDefaultTimeout>;
-
-async function currentCursor(
-  store: HttpCollection<unknown>,
-  query: Query,
-  callOptions: Limits,
-): Promise<string> {
-  return (await pollChanges(store, query, callOptions)).cursor;
+async function currentCursor(store: HttpCollection<unknown>, query: Query, limits: Limits): Promise<string> {
+  return (await pollChanges(store, query, limits)).cursor;
 }
 
 async function* changesSince(
@@ -227,7 +220,7 @@ async function decodedChange<Value>(store: HttpCollection<Value>, row: ChangeRow
 export function pollChanges(
   store: HttpCollection<unknown>,
   query: Query,
-  { timeoutMs, signal }: { timeoutMs: number; signal?: AbortSignal | undefined },
+  { timeoutMs, signal }: Limits,
   seconds = 0,
 ): Promise<PollResult> {
   const targetFor = (wait: number) => buildRequestTarget('/v1/watch', { ...query, wait: String(wait) });

@@ -1,12 +1,13 @@
 /** `consume`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
 import type { Collection } from '../collection.js';
-import { AccessError, ConflictError, InvalidRequestError, UnsupportedError } from '../errors.js';
 import {
-  requestJson,
-  unwrapCollection,
-  buildRequestTarget,
-  decodeRowValue,
-} from '../transport/json-request.js';
+  AccessError,
+  ConflictError,
+  InvalidRequestError,
+  UnsupportedError,
+  invalidRequestError,
+} from '../errors.js';
+import { unwrapCollection, decodeRowValue, getRows } from '../transport/json-request.js';
 import { runWithKeepalive } from './keepalive.js';
 import type { Lock } from './lock.js';
 import { deadLetterSegment, belongsToQueue } from '../operations/queue-keys.js';
@@ -76,10 +77,8 @@ export async function consume<Value>(
   options: ConsumeOptions<Value> = {},
 ): Promise<void> {
   const { concurrency = 1, signal } = options;
-  if (!Number.isInteger(concurrency) || concurrency < 1) {
-    const errorOptions = { code: 'malformed-request', applied: 'nothing' } as const;
-    throw new InvalidRequestError(`concurrency must be a positive integer, not ${concurrency}`, errorOptions);
-  }
+  if (!Number.isInteger(concurrency) || concurrency < 1)
+    throw invalidRequestError(`concurrency must be a positive integer, not ${concurrency}`);
   const consumer = new Consumer(collection, queue, handler, options);
   // Each loop has its own signal, because Node.js warns when a signal has more than ten listeners.
   const loops = Array.from({ length: concurrency }, () => new AbortController());
@@ -93,15 +92,19 @@ export async function consume<Value>(
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
+/** A failed attempt that the server has not counted. */
+interface UnreportedFailure<Value> {
+  job: FailedJob<Value>;
+  error: unknown;
+  isReported: boolean;
+}
+
 class Consumer<Value> {
   /**
    * Jobs whose handler stored a new value and then threw. That write ended the claim and reset the attempt
    * count, so the failure could not be reported. This consumer reports it when it next receives the job.
    */
-  private readonly rewritten = new Map<
-    string,
-    { job: FailedJob<Value>; error: unknown; isReported: boolean }
-  >();
+  private readonly rewritten = new Map<string, UnreportedFailure<Value>>();
   private readonly onError: NonNullable<ConsumeOptions<Value>['onError']>;
 
   constructor(
@@ -144,14 +147,8 @@ class Consumer<Value> {
     const { key, version } = delivery.job;
     const { ttl = defaultClaimTtl } = this.options;
     const description = `The claim on job ${JSON.stringify(key)}`;
-    const lease = {
-      token: version,
-      since: delivery.since,
-      collection: this.collection,
-      key,
-      description,
-      ttlMs: 1_000 * ttl,
-    };
+    const { collection } = this;
+    const lease = { token: version, since: delivery.since, collection, key, description, ttlMs: 1_000 * ttl };
     const attempt: { claim?: Lock; value?: Value; hasReturned?: true } = {};
     const handle = async (claim: Lock) => {
       attempt.claim = claim;
@@ -220,20 +217,10 @@ class Consumer<Value> {
   private async hasJobs(signal: AbortSignal): Promise<boolean> {
     const store = unwrapCollection(this.collection);
     const prefix = store.prefix + this.queue;
-    let after: string | undefined;
-    do {
-      // The delimiter collapses the dead-letter queue into one row without a key.
-      const target = buildRequestTarget('/v1/keys', {
-        prefix,
-        delimiter: deadLetterSegment,
-        limit: '10',
-        after,
-      });
-      const call = { method: 'GET', target, field: 'keys', signal } as const;
-      const page = await requestJson<{ keys: { key?: string }[]; nextAfter?: string }>(store, call);
-      if (page.keys.some(({ key }) => key !== undefined && belongsToQueue(prefix, key))) return true;
-      after = page.nextAfter;
-    } while (after !== undefined);
+    // The delimiter collapses the dead-letter queue into one row without a key.
+    const query = { prefix, delimiter: deadLetterSegment, limit: '10' };
+    for await (const { key } of getRows<{ key?: string }>(store, '/v1/keys', query, 'keys', { signal }))
+      if (key !== undefined && belongsToQueue(prefix, key)) return true;
     return false;
   }
 }
@@ -243,10 +230,7 @@ function asError(error: unknown): Error {
 }
 
 function logError(error: unknown, job: FailedJob<unknown> | undefined): void {
+  const outcome = job?.deadLettered === true ? ' and was dead-lettered' : '';
   if (job === undefined) console.error('Cannot claim a job:', error);
-  else
-    console.error(
-      `Job ${job.key} failed in attempt ${job.attempt}${job.deadLettered ? ' and was dead-lettered' : ''}:`,
-      error,
-    );
+  else console.error(`Job ${job.key} failed in attempt ${job.attempt}${outcome}:`, error);
 }

@@ -86,14 +86,8 @@ export async function runWithKeepalive<Result>(
  * Returns the timing with which the work starts. The TTL counts from the first attempt of the acquisition, so
  * retries can use it up although the last attempt has only just succeeded. It is then renewed first.
  */
-async function initialTiming({
-  collection,
-  key,
-  token,
-  since,
-  ttlMs,
-  signal,
-}: Lease): Promise<KeepaliveTiming> {
+async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
+  const { collection, key, token, since, ttlMs, signal } = lease;
   const [timing, now] = [startKeepaliveTiming(since, ttlMs), readClocks()];
   if (remainingHoldMs(timing, now) > ttlMs / 3) return timing;
   return renew(collection, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
@@ -103,9 +97,8 @@ async function initialTiming({
 }
 
 function markLost({ workAbort, description }: KeepaliveState, cause?: unknown): void {
-  workAbort.abort(
-    new LockLostError(`${description} was lost`, { code: 'lock-lost', applied: 'nothing', cause }),
-  );
+  const message = `${description} was lost`;
+  workAbort.abort(new LockLostError(message, { code: 'lock-lost', applied: 'nothing', cause }));
 }
 
 /** Renews the TTL until the work is done, then calls `release`. Never throws. */
@@ -122,17 +115,13 @@ async function renewUntilDone(
     else markLost(state);
   };
   checkExpiry();
-  while (
-    !workAbort.signal.aborted &&
-    (await sleepUnlessDone(state.timing.renewAtMs - performance.now(), isDone))
-  ) {
+  while (!workAbort.signal.aborted) {
+    await sleep(state.timing.renewAtMs - performance.now(), isDone).catch(() => undefined);
+    if (isDone.aborted) break;
     const sentAt = readClocks();
     try {
-      await renew(collection, key, ttlMs / 1_000, {
-        ifMatch: token,
-        signal: isDone,
-        timeoutMs: remainingMs(),
-      });
+      const timeoutMs = remainingMs();
+      await renew(collection, key, ttlMs / 1_000, { ifMatch: token, signal: isDone, timeoutMs });
       state.timing = startKeepaliveTiming(sentAt, ttlMs);
     } catch (error) {
       if (error instanceof ConflictError) markLost(state, error);
@@ -144,12 +133,4 @@ async function renewUntilDone(
   clearTimeout(timer);
   // If the release fails, the TTL expires the key.
   if (remainingMs() > 0) await release(remainingMs()).catch(() => undefined);
-}
-
-/** Waits for `ms` and returns true, or returns false as soon as the work is done. */
-function sleepUnlessDone(ms: number, isDone: AbortSignal): Promise<boolean> {
-  return sleep(ms, isDone).then(
-    () => true,
-    () => false,
-  );
 }

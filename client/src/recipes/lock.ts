@@ -13,6 +13,7 @@ import { unwrapCollection } from '../transport/json-request.js';
 import { readClocks, runWithKeepalive, type HeldResource } from './keepalive.js';
 import { sleep } from '../transport/timeout.js';
 import { pollChanges } from '../operations/watch.js';
+import type { HttpCollection } from '../http-collection.js';
 
 /** Options for {@link withLock}. */
 export interface LockOptions {
@@ -89,11 +90,8 @@ export async function withLock<Result>(
   const held = await acquireLock(locks, key, options);
   const description = `The lock ${JSON.stringify(key)}`;
   const release = (timeoutMs: number) => locks.delete(key, { ifMatch: held.token, timeoutMs });
-  return runWithKeepalive(
-    { ...held, collection: locks, key, description, ttlMs: ttl * 1_000, signal },
-    work,
-    release,
-  );
+  const lease = { ...held, collection: locks, key, description, ttlMs: ttl * 1_000, signal };
+  return runWithKeepalive(lease, work, release);
 }
 
 async function acquireLock(
@@ -120,13 +118,11 @@ async function acquireLock(
       const timeLeftMs = deadline - performance.now();
       if (timeLeftMs <= 0) {
         if (!(error instanceof ConflictError)) throw error;
-        throw new LockTimeoutError(
-          `Timed out waiting for the lock ${JSON.stringify(key)}, which another client holds`,
-          error,
-        );
+        const message = `Timed out waiting for the lock ${JSON.stringify(key)}, which another client holds`;
+        throw new LockTimeoutError(message, error);
       }
     }
-    cursor = await waitForChange(locks, key, { cursor, deadline, signal });
+    cursor = await waitForChange(store, { key: store.prefix + key, since: cursor }, deadline, signal);
   }
 }
 
@@ -140,21 +136,16 @@ function isTransient(error: unknown): boolean {
  * only fetches one and returns, because the lock may have been released before that position.
  */
 async function waitForChange(
-  locks: Collection<string>,
-  key: string,
-  {
-    cursor,
-    deadline,
-    signal,
-  }: { cursor: string | undefined; deadline: number; signal: AbortSignal | undefined },
+  store: HttpCollection<unknown>,
+  watched: { key: string; since: string | undefined },
+  deadline: number,
+  signal: AbortSignal | undefined,
 ): Promise<string | undefined> {
-  const store = unwrapCollection(locks);
-  const watched = { key: store.prefix + key, ...(cursor === undefined ? {} : { since: cursor }) };
   const timeLeftMs = Math.max(0, deadline - performance.now());
   const callOptions = { signal, timeoutMs: Math.min(store.transport.options.timeoutMs, timeLeftMs) };
   try {
     const leftSeconds = Math.ceil(timeLeftMs / 1_000);
-    const seconds = cursor === undefined ? 0 : Math.min(maxPollSeconds, leftSeconds);
+    const seconds = watched.since === undefined ? 0 : Math.min(maxPollSeconds, leftSeconds);
     return (await pollChanges(store, watched, callOptions, seconds)).cursor;
   } catch (error) {
     signal?.throwIfAborted();

@@ -3,7 +3,7 @@
  */
 import { bytes } from '../codecs.js';
 import type { Collection, Entry, WriteOptions } from '../collection.js';
-import { ConflictError, InvalidRequestError } from '../errors.js';
+import { ConflictError, invalidRequestError } from '../errors.js';
 import {
   requestJson,
   requestJsonWrite,
@@ -86,14 +86,12 @@ interface CounterOptions {
   ttl?: number | undefined;
 }
 
-interface Write<Value> extends WriteOptions {
+interface Write<Value> extends WriteOptions, Omit<CounterOptions, 'ttl'> {
   op: 'put' | 'delete' | 'increment' | 'enqueue';
   key: string;
   value?: Value;
   delay?: number | undefined;
   by?: number;
-  min?: number;
-  max?: number;
 }
 
 interface ResponseBody {
@@ -101,8 +99,8 @@ interface ResponseBody {
   rows: (Row & { absent?: true })[];
 }
 
-const target = '/v1/txn';
-const readCall = { method: 'POST', isRead: true, target, field: 'rows' } as const;
+const writeCall = { method: 'POST', target: '/v1/txn', field: 'rows' } as const;
+const readCall = { ...writeCall, isRead: true };
 const conflictPauseMs = 20;
 
 /**
@@ -256,14 +254,7 @@ class Attempt<Value> implements Transaction<Value> {
     const hasDelete = operations.some(({ op }) => op === 'delete');
     const hasVersionCondition =
       !hasDelete && conditions.length > 0 && conditions.every((each) => 'version' in each);
-    const call = {
-      ...this.callOptions(),
-      method: 'POST',
-      target,
-      content,
-      hasVersionCondition,
-      field: 'rows',
-    } as const;
+    const call = { ...this.callOptions(), ...writeCall, content, hasVersionCondition };
     const keys = [...writes.keys()];
     await requestJsonWrite<ResponseBody>(store, keys, call, ({ version }) => keys.map(() => version));
   }
@@ -290,8 +281,4 @@ async function haveSameVersions(before: Reads, after: Reads): Promise<boolean> {
     if ((await read.catch(() => undefined))?.version !== (await after.get(key))?.version) return false;
   }
   return true;
-}
-
-function invalidRequestError(message: string): InvalidRequestError {
-  return new InvalidRequestError(message, { code: 'malformed-request', applied: 'nothing' });
 }

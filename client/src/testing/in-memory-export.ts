@@ -45,18 +45,17 @@ export async function importRows(
   const onConflict = parameters.get('onConflict');
   const isDryRun = parameters.get('dryRun') === 'true';
   if (isDryRun && onConflict === null)
-    return problemResponse(400, 'malformed-query', 'dryRun requires onConflict.');
+    return problemResponse('malformed-query', 'dryRun requires onConflict.');
   const lines: ExportLine[] = [];
   try {
     for await (const line of readExport([body], true)) lines.push(line);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return problemResponse(400, 'invalid-import', error.message);
+    return problemResponse('invalid-import', error.message);
   }
   const problem = lines.map(({ row }) => validateKey(row.key)).find((found) => found !== undefined);
   if (problem !== undefined) return problem;
-  const outcomes = new Map<ExportLine, Outcome>();
-  for (const line of lines) outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
+  const outcomes = new Map(lines.map((line) => [line, importRow(table, line.row, onConflict, isDryRun)]));
   const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
   const lastLines = new Map(lines.map((line) => [line.row.key, line]));
   for (const line of having('ownerMissing')) {
@@ -116,15 +115,8 @@ function importRow(
   return outcome;
 }
 
-function isConditionMet(
-  { ifAbsent, ifMatch, ifNoneMatch, ttl }: ExportRow,
-  version: string | undefined,
-): boolean {
+function isConditionMet({ ifAbsent, ifMatch, ifNoneMatch, ttl }: ExportRow, version?: string): boolean {
   if (version === undefined) return ifMatch === undefined && ttl !== 'keep';
-  return (
-    ifAbsent !== true &&
-    [undefined, '*', version].includes(ifMatch) &&
-    ifNoneMatch !== '*' &&
-    ifNoneMatch !== version
-  );
+  const isExcluded = ifAbsent === true || ifNoneMatch === '*' || ifNoneMatch === version;
+  return !isExcluded && [undefined, '*', version].includes(ifMatch);
 }

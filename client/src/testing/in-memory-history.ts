@@ -11,7 +11,7 @@ import type { MemoryTable } from './in-memory-table.js';
 export function readPastVersion(table: MemoryTable, key: string, version: string): MemoryResponse {
   const row = table.changesOf(key).find((change) => change.version === version)?.row;
   if (row !== undefined) return valueResponse(row);
-  return problemResponse(404, 'key-not-found', 'The key has no value at that version.');
+  return problemResponse('key-not-found', 'The key has no value at that version.');
 }
 
 export function listVersions(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {

@@ -63,12 +63,8 @@ export const multiKeyHandlers: Record<string, RequestHandler | undefined> = {
 
 const maxPageRows = 1_000;
 
-function performBatch(
-  table: MemoryTable,
-  _parameters: URLSearchParams,
-  { body = '' }: FetchInit,
-): MemoryResponse {
-  const operations = JSON.parse(String(body)) as Operation[];
+function performBatch(table: MemoryTable, _parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+  const operations = JSON.parse(String(init.body ?? '')) as Operation[];
   const problem = validateOperations(operations);
   if (problem !== undefined) return problem;
   return okResponse({ results: operations.map((operation) => executeOperation(table, operation)) });
@@ -107,7 +103,7 @@ function executeOperation(table: MemoryTable, operation: Operation): object {
 
 function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryResponse {
   if ((prefix === '') !== isAll) {
-    return problemResponse(400, 'malformed-query', 'Specify either a prefix or all=true.');
+    return problemResponse('malformed-query', 'Specify either a prefix or all=true.');
   }
   const keys = table.keys(prefix);
   for (const key of keys) table.delete(key, table.nextVersion());
@@ -138,11 +134,8 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
   return okResponse({ keys: rows, ...(left.length > page.length ? { nextAfter: page.at(-1) } : {}) });
 }
 
-function transact(
-  table: MemoryTable,
-  _parameters: URLSearchParams,
-  { body = '' }: FetchInit,
-): MemoryResponse {
+function transact(table: MemoryTable, _parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+  const { body = '' } = init;
   const { if: conditions = [], do: operations = [], read = [] } = JSON.parse(String(body)) as Transaction;
   const keys = [...conditions, ...operations].map(({ key }) => key).concat(read);
   const problem =
@@ -150,13 +143,13 @@ function transact(
   if (problem !== undefined) return problem;
   const tags = new Set(keys.map((key) => /\{([^}]+)\}/.exec(key)?.[1]));
   if (new Set(keys).size > 1 && (tags.size > 1 || tags.has(undefined))) {
-    return problemResponse(409, 'hash-tag-mismatch', 'All keys need the same {tag}.');
+    return problemResponse('hash-tag-mismatch', 'All keys need the same {tag}.');
   }
   if (!operations.every(({ delay = 0 }) => isValidDelay(delay)))
-    return problemResponse(400, 'malformed-body', 'Invalid delay.');
+    return problemResponse('malformed-body', 'Invalid delay.');
   const isMet = conditions.every(({ key, version }) => table.get(key)?.version === version);
   if (!isMet || !operations.every((operation) => isWritable(table, operation, operations))) {
-    return problemResponse(412, 'precondition-failed', 'A condition is not met.');
+    return problemResponse('precondition-failed', 'A condition is not met.');
   }
   const rows = read.map((key) => {
     const row = table.get(key);
@@ -174,12 +167,10 @@ function transact(
       op === 'increment' || ttl === 'keep' || ifAbsent === true || ifMatch !== undefined,
   );
   const owners = [...conditions, ...updates, ...rows].map(({ key }) => table.get(key)?.owner);
-  if (operations.some(({ op, key }) => op === 'delete' && owners.includes(key)))
-    return problemResponse(
-      400,
-      'malformed-body',
-      'A transaction that deletes an owner cannot read its dependent keys.',
-    );
+  if (operations.some(({ op, key }) => op === 'delete' && owners.includes(key))) {
+    const detail = 'A transaction that deletes an owner cannot read its dependent keys.';
+    return problemResponse('malformed-body', detail);
+  }
   if (operations.length === 0) return okResponse({ rows });
   const version = table.nextVersion();
   const sums = numbers.values();
@@ -207,7 +198,7 @@ async function waitForChanges(
   for (;;) {
     const changes = table.since(since)?.filter(isWatched);
     if (changes === undefined)
-      return problemResponse(410, 'history-compacted', 'The requested changes have been compacted.');
+      return problemResponse('history-compacted', 'The requested changes have been compacted.');
     const timeLeftMs = giveUpAt - performance.now();
     if (changes.length > 0 || timeLeftMs <= 0 || signal.aborted) {
       return okResponse({ changes: changes.map(toChangeRow), cursor: String(table.position) });
@@ -223,10 +214,6 @@ function toChangeRow({ row, ...change }: MemoryChange): object {
 function buildRow(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
   const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
-  return {
-    value: toBytes(value ?? decodeBase64(valueBase64)),
-    contentType,
-    version,
-    ...expiryAfterWrite(operation, before),
-  };
+  const bytes = toBytes(value ?? decodeBase64(valueBase64));
+  return { value: bytes, contentType, version, ...expiryAfterWrite(operation, before) };
 }

@@ -39,17 +39,12 @@ export function enqueueJob(
   parameters: URLSearchParams,
   { headers, body = '' }: FetchInit,
 ): MemoryResponse {
-  if (!tag.test(queue))
-    return problemResponse(400, 'malformed-key', 'The name of a queue must contain a {tag}.');
+  if (!tag.test(queue)) return problemResponse('malformed-key', 'The name of a queue must contain a {tag}.');
   const delay = Number(parameters.get('delay'));
   if (!isValidDelay(delay)) return outOfRange('delay', maxDelaySeconds);
   const version = table.nextVersion();
-  const row = {
-    value: toBytes(body),
-    contentType: headers['Content-Type'] ?? '',
-    version,
-    expiresAtMs: Infinity,
-  };
+  const contentType = headers['Content-Type'] ?? '';
+  const row = { value: toBytes(body), contentType, version, expiresAtMs: Infinity };
   return { ...okResponse({ key: storeJob(table, queue, row, delay), version }, version), status: 201 };
 }
 
@@ -59,13 +54,9 @@ export function releaseJob(table: MemoryTable, key: string, parameters: URLSearc
   const minAttempt = Number(parameters.get('minAttempt'));
   const isValid = mode === 'backoff' && Number.isInteger(minAttempt) && minAttempt >= 1 && minAttempt <= 1e6;
   if (parameters.has('minAttempt') && !isValid)
-    return problemResponse(
-      400,
-      'malformed-query',
-      'minAttempt requires release=backoff and a positive integer.',
-    );
+    return problemResponse('malformed-query', 'minAttempt requires release=backoff and a positive integer.');
   const row = table.get(key);
-  if (row === undefined) return problemResponse(412, 'precondition-failed', 'The job does not exist.');
+  if (row === undefined) return problemResponse('precondition-failed', 'The job does not exist.');
   const { delivery } = row;
   const attempts = Math.max(row.attempts ?? 0, minAttempt);
   const { retryAfter = 1, maxRetryAfter = 900 } = delivery ?? {};
@@ -83,12 +74,10 @@ export function releaseJob(table: MemoryTable, key: string, parameters: URLSearc
 export function redriveJob(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
   const deadKey = parameters.get('key') ?? '';
   const [key, row] = [originalJobKey(deadKey), table.get(deadKey)];
-  if (key === undefined)
-    return problemResponse(400, 'malformed-key', 'The key is not in a dead-letter queue.');
-  if (row === undefined)
-    return problemResponse(404, 'key-not-found', 'The dead-lettered job does not exist.');
+  if (key === undefined) return problemResponse('malformed-key', 'The key is not in a dead-letter queue.');
+  if (row === undefined) return problemResponse('key-not-found', 'The dead-lettered job does not exist.');
   if (table.get(key) !== undefined)
-    return problemResponse(412, 'precondition-failed', 'The original key is in use.');
+    return problemResponse('precondition-failed', 'The original key is in use.');
   const version = table.nextVersion();
   table.move(deadKey, key, row, version);
   return okResponse({ key, version }, version);
@@ -101,14 +90,12 @@ export async function claimJob(
 ): Promise<MemoryResponse> {
   const queue = parameters.get('prefix') ?? '';
   const number = (name: string, otherwise: number) => Number(parameters.get(name) ?? otherwise);
-  const [ttl, maxAttempts, retryAfter] = [
-    number('ttl', 30),
-    number('maxAttempts', 5),
-    number('retryAfter', 1),
-  ];
+  const ttl = number('ttl', 30);
+  const maxAttempts = number('maxAttempts', 5);
+  const retryAfter = number('retryAfter', 1);
   const maxRetryAfter = number('maxRetryAfter', Math.max(900, retryAfter));
   if (!tag.test(queue))
-    return problemResponse(400, 'malformed-query', 'The name of a queue must contain a {tag}.');
+    return problemResponse('malformed-query', 'The name of a queue must contain a {tag}.');
   if (!(ttl > 0 && ttl <= maxClaimSeconds)) return outOfRange('ttl', maxClaimSeconds);
   if (!(Number.isInteger(maxAttempts) && maxAttempts >= 0 && maxAttempts <= 1e6))
     return outOfRange('maxAttempts', 1e6);
@@ -137,5 +124,5 @@ export async function claimJob(
 }
 
 function outOfRange(name: string, max: number): MemoryResponse {
-  return problemResponse(400, 'malformed-query', `Invalid ${name}: expected a number up to ${max}.`);
+  return problemResponse('malformed-query', `Invalid ${name}: expected a number up to ${max}.`);
 }

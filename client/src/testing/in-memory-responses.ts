@@ -26,20 +26,34 @@ export function okResponse(content: object, version = ''): MemoryResponse {
   return { status: 200, headers, body: toBytes(JSON.stringify(content)) };
 }
 
-export function problemResponse(
-  status: number,
-  code: string,
-  detail: string,
-  headers: Record<string, string> = {},
-): MemoryResponse {
-  return { status, headers, body: toBytes(JSON.stringify({ code, detail, status, applied: 'nothing' })) };
+const statusByCode = {
+  'invalid-import': 400,
+  'malformed-body': 400,
+  'malformed-key': 400,
+  'malformed-query': 400,
+  'key-not-found': 404,
+  'unknown-path': 404,
+  'hash-tag-mismatch': 409,
+  'not-an-integer': 409,
+  'out-of-bounds': 409,
+  'history-compacted': 410,
+  'precondition-failed': 412,
+  'value-too-large': 413,
+};
+
+export type ErrorCode = keyof typeof statusByCode;
+
+/** Builds an error response, with `version` as its ETag if given. */
+export function problemResponse(code: ErrorCode, detail: string, version = ''): MemoryResponse {
+  const status = statusByCode[code];
+  return { ...okResponse({ code, detail, status, applied: 'nothing' }, version), status };
 }
 
 /** Returns the error response for an invalid key, or undefined if the key is valid. */
 export function validateKey(key: string): MemoryResponse | undefined {
   const bytes = new TextEncoder().encode(key).length;
   if (bytes > 0 && bytes <= maxKeyBytes && !key.includes('\0')) return undefined;
-  return problemResponse(400, 'malformed-key', `A key must be 1 to ${maxKeyBytes} bytes, without NUL.`);
+  return problemResponse('malformed-key', `A key must be 1 to ${maxKeyBytes} bytes, without NUL.`);
 }
 
 /** Returns the result of an increment, or an error response. */
@@ -50,10 +64,10 @@ export function computeIncrement(
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
   const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
   if (!Number.isSafeInteger(number)) {
-    return problemResponse(409, 'not-an-integer', 'The value is not an integer.');
+    return problemResponse('not-an-integer', 'The value is not an integer.');
   }
   if (number < (min ?? -Infinity) || number > (max ?? Infinity)) {
-    return problemResponse(409, 'out-of-bounds', 'The increment would exceed min or max.');
+    return problemResponse('out-of-bounds', 'The increment would exceed min or max.');
   }
   return number;
 }

@@ -76,7 +76,7 @@ export class MemoryStore {
   private route(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
     const path = multiKeyHandlers[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
-    if (url.pathname !== '/v1/kv') return problemResponse(404, 'unknown-path', 'Path not found.');
+    if (url.pathname !== '/v1/kv') return problemResponse('unknown-path', 'Path not found.');
     const key = url.searchParams.get('key') ?? '';
     const problem = validateKey(key);
     if (problem !== undefined) return problem;
@@ -87,7 +87,7 @@ export class MemoryStore {
 
   private read(key: string, parameters: URLSearchParams): MemoryResponse {
     const row = this.table.get(key);
-    if (row === undefined) return problemResponse(404, 'key-not-found', 'Key not found.');
+    if (row === undefined) return problemResponse('key-not-found', 'Key not found.');
     const response = valueResponse(row);
     if (parameters.get('includeTtl') !== 'true' || row.expiresAtMs === Infinity) return response;
     const seconds = ((row.expiresAtMs - performance.now()) / 1_000).toFixed(3);
@@ -101,17 +101,12 @@ export class MemoryStore {
     const problem = validateExpiry(write, 'malformed-query');
     if (problem !== undefined) return problem;
     const unmet = unmetCondition(write, row);
-    if (unmet !== undefined) {
-      const tag: Record<string, string> = row === undefined ? {} : { etag: `"${row.version}"` };
-      return problemResponse(412, 'precondition-failed', unmet, tag);
-    }
+    if (unmet !== undefined) return problemResponse('precondition-failed', unmet, row?.version);
     if (method === 'POST') return this.post(write, parameters, init);
-    if (method === 'DELETE' && row === undefined) {
-      return problemResponse(404, 'key-not-found', 'Key not found.');
-    }
+    if (method === 'DELETE' && row === undefined) return problemResponse('key-not-found', 'Key not found.');
     const value = toBytes(body);
     if (value.length > maxValueBytes) {
-      return problemResponse(413, 'value-too-large', `The value exceeds ${maxValueBytes} bytes.`);
+      return problemResponse('value-too-large', `The value exceeds ${maxValueBytes} bytes.`);
     }
     const version = this.table.nextVersion();
     if (method === 'DELETE') {
@@ -119,14 +114,10 @@ export class MemoryStore {
       return { status: 204, headers: { 'kvorum-version': version } };
     }
     if (write.owner !== undefined && !canOwnDependents(this.table.get(write.owner))) {
-      return problemResponse(412, 'precondition-failed', 'The owner key does not exist.');
+      return problemResponse('precondition-failed', 'The owner key does not exist.');
     }
-    this.table.put(key, {
-      value,
-      contentType: headers['Content-Type'] ?? '',
-      version,
-      ...expiryAfterWrite(write, row),
-    });
+    const contentType = headers['Content-Type'] ?? '';
+    this.table.put(key, { value, contentType, version, ...expiryAfterWrite(write, row) });
     return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
   }
 
@@ -144,18 +135,14 @@ export class MemoryStore {
       return text === null ? null : Number(text);
     });
     if (![by, min ?? 0, max ?? 0].every(Number.isSafeInteger)) {
-      return problemResponse(400, 'malformed-query', 'increment, min and max must be integers.');
+      return problemResponse('malformed-query', 'increment, min and max must be integers.');
     }
     const number = computeIncrement(row, { by: by ?? 0, min, max });
     if (typeof number !== 'number') return number;
     const version = this.table.nextVersion();
     const contentType = row?.contentType ?? '';
-    this.table.put(key, {
-      value: toBytes(String(number)),
-      contentType,
-      version,
-      ...expiryAfterWrite(write, row),
-    });
+    const value = toBytes(String(number));
+    this.table.put(key, { value, contentType, version, ...expiryAfterWrite(write, row) });
     return okResponse({ key, value: number, version }, version);
   }
 

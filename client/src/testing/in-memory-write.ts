@@ -1,5 +1,5 @@
 /** The conditions, expiry options and renewals of the in-memory store, shared by all of its write paths. */
-import { problemResponse, type MemoryResponse } from './in-memory-responses.js';
+import { problemResponse, type MemoryResponse, type ErrorCode } from './in-memory-responses.js';
 import type { MemoryRow } from './in-memory-table.js';
 
 /** A write, in the form of a batch operation. */
@@ -23,24 +23,20 @@ const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
  *
  * @param code - The error code, which depends on whether the options are in the query or in the body.
  */
-export function validateExpiry(write: MemoryWrite, code: string): MemoryResponse | undefined {
+export function validateExpiry(write: MemoryWrite, code: ErrorCode): MemoryResponse | undefined {
   const { op, key, ttl, owner, ifAbsent } = write;
   if (ttl !== undefined && owner !== undefined)
-    return problemResponse(400, code, 'ttl and owner exclude each other.');
-  if (owner === key) return problemResponse(400, code, 'owner must be another key.');
+    return problemResponse(code, 'ttl and owner exclude each other.');
+  if (owner === key) return problemResponse(code, 'owner must be another key.');
   if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
-    const isQuery = code === 'malformed-query';
-    return problemResponse(
-      isQuery ? 409 : 400,
-      isQuery ? 'hash-tag-mismatch' : code,
-      'Both keys need the same {tag}.',
-    );
+    const mismatchCode = code === 'malformed-query' ? 'hash-tag-mismatch' : code;
+    return problemResponse(mismatchCode, 'Both keys need the same {tag}.');
   }
   if (ttl === 'keep' && op === 'put') {
-    return ifAbsent === true ? problemResponse(400, code, 'ttl=keep requires an existing key.') : undefined;
+    return ifAbsent === true ? problemResponse(code, 'ttl=keep requires an existing key.') : undefined;
   }
   if (ttl === undefined || (typeof ttl === 'number' && ttl > 0 && ttl <= maxTtlSeconds)) return undefined;
-  return problemResponse(400, code, `ttl must be a number of seconds above 0, up to ${maxTtlSeconds}.`);
+  return problemResponse(code, `ttl must be a number of seconds above 0, up to ${maxTtlSeconds}.`);
 }
 
 /** Returns why a write fails its preconditions, or undefined if it meets them. */

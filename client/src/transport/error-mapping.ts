@@ -45,13 +45,8 @@ export function toClientError(
     : ' The write may have been applied, or may be applied later.';
   const caveat = applied === 'unknown' ? effect : '';
   const message = `${text}${caveat} Attempts: ${attempts}, last endpoint: ${url}`;
-  const errorOptions = {
-    code,
-    applied,
-    attempts,
-    cause,
-    requestId: isResponse ? outcome.requestId : undefined,
-  };
+  const requestId = isResponse ? outcome.requestId : undefined;
+  const errorOptions = { code, applied, attempts, cause, requestId };
   if (isConflict) return new ConflictError(message, { ...errorOptions, version: outcome.version });
   if (applied === 'unknown') return new UnknownOutcomeError(message, errorOptions);
   if (!isResponse) return new (isUnsendable ? InvalidRequestError : UnavailableError)(message, errorOptions);

@@ -1,11 +1,11 @@
 /** Helpers for requests with JSON responses, and for the JSON representation of values. */
 import { encodeBase64, decodeBase64 } from './base64.js';
 import type { Collection, WriteOptions } from '../collection.js';
-import { InvalidRequestError } from '../errors.js';
+import { InvalidRequestError, invalidRequestError } from '../errors.js';
 import { upgradeResponse } from '../operations/legacy-names.js';
 import type { ParsedResponse } from './response.js';
 import { validateWriteOptions, type HttpCollection } from '../http-collection.js';
-import type { Call } from './transport.js';
+import type { Call, CallOptions } from './transport.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
 export interface Row {
@@ -35,20 +35,22 @@ interface FailedResult {
 /** Returns the implementation behind a collection. Throws if it was not created by `connect`. */
 export function unwrapCollection<Value>(collection: Collection<Value>): HttpCollection<Value> {
   if ('transport' in collection) return collection as HttpCollection<Value>;
-  throw new InvalidRequestError('Expected a collection created by connect()', notSent);
+  throw invalidRequestError('Expected a collection created by connect()');
 }
 
-const notSent = { code: 'malformed-request', applied: 'nothing' } as const;
+/** Query parameters by name. Those that are undefined are not sent. */
+export type Query = Record<string, string | undefined>;
 
 /** Builds a request target from a path and query parameters, omitting undefined ones. */
-export function buildRequestTarget(path: string, parameters: Record<string, string | undefined>): string {
+export function buildRequestTarget(path: string, parameters: Query): string {
   try {
     const given = Object.entries(parameters).flatMap(([name, text]) =>
       text === undefined ? [] : `${name}=${encodeURIComponent(text)}`,
     );
     return `${path}?${given.join('&')}`;
   } catch (cause) {
-    throw new InvalidRequestError('A parameter contains an unpaired surrogate', { ...notSent, cause });
+    const message = 'A parameter contains an unpaired surrogate';
+    throw new InvalidRequestError(message, { code: 'malformed-request', applied: 'nothing', cause });
   }
 }
 
@@ -74,6 +76,34 @@ export async function requestJson<Answer>(
   await transport.send({ ...call, ...sent, read });
   upgradeResponse(parsed);
   return parsed as Answer;
+}
+
+/** Sends a GET request and returns the parsed JSON response, which must contain `field`. */
+export function getJson<Answer>(
+  store: HttpCollection<unknown>,
+  path: string,
+  query: Query,
+  field: string,
+  callOptions: CallOptions,
+): Promise<Answer> {
+  const target = buildRequestTarget(path, query);
+  return requestJson(store, { ...callOptions, method: 'GET', target, field });
+}
+
+/** Yields the elements of the list `field` of a paginated GET response. Pages are fetched on demand. */
+export async function* getRows<Item>(
+  store: HttpCollection<unknown>,
+  path: string,
+  query: Query,
+  field: string,
+  callOptions: CallOptions,
+): AsyncGenerator<Item, void, undefined> {
+  let { after } = query;
+  do {
+    const page = await getJson<Record<string, unknown>>(store, path, { ...query, after }, field, callOptions);
+    yield* page[field] as Item[];
+    after = page.nextAfter as string | undefined;
+  } while (after !== undefined);
 }
 
 /**

@@ -74,11 +74,7 @@ export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallSta
     outcome.type === 'answer'
       ? outcome.applied === 'nothing'
       : ['refused', 'untrusted', 'unsendable'].includes(outcome.type);
-  return {
-    ...call,
-    attempts: call.attempts + 1,
-    uncertain: call.uncertain || (call.isWrite && !settled),
-  };
+  return { ...call, attempts: call.attempts + 1, uncertain: call.uncertain || (call.isWrite && !settled) };
 }
 
 /** Decides the next step. `call` must already include the attempt; see {@link recordAttempt}. */

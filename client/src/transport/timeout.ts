@@ -24,13 +24,11 @@ export function withTimeout<Result>(
       reject(outer?.reason as Error);
       end();
     };
-    const timer = setTimeout(
-      () => {
-        resolve(fallback);
-        end();
-      },
-      Math.min(limitMs, maxTimerMs),
-    );
+    const expire = () => {
+      resolve(fallback);
+      end();
+    };
+    const timer = setTimeout(expire, Math.min(limitMs, maxTimerMs));
     if (outer?.aborted === true) {
       stop();
       return;

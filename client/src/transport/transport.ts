@@ -2,7 +2,7 @@
  * Sends requests with retries and endpoint failover until they succeed or time out. All network I/O happens
  * here. The retry decisions are made in `retry-policy.ts`.
  */
-import { InvalidRequestError } from '../errors.js';
+import { invalidRequestError } from '../errors.js';
 import { toClientError } from './error-mapping.js';
 import type { Fetch, FetchInit } from './fetch.js';
 import {
@@ -88,7 +88,7 @@ export class Transport {
   /**
    * Random prefix of idempotency keys. A counter follows it, which gives the server's index good locality.
    */
-  private readonly client = randomId();
+  private readonly idempotencyKeyPrefix = randomId();
   private writes = 0;
   private readonly probes = new Map<string, Promise<boolean>>();
   private readonly tokens: TokenSource;
@@ -117,7 +117,7 @@ export class Transport {
       await withTimeout(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
     const headers = { ...call.headers };
     const request = { ...call, headers };
-    if (isWrite) headers['Idempotency-Key'] = `${this.client}-${(this.writes += 1)}`;
+    if (isWrite) headers['Idempotency-Key'] = `${this.idempotencyKeyPrefix}-${(this.writes += 1)}`;
     this.budget.recordRequest();
     const hasVersionCondition = call.hasVersionCondition === true;
     const isDelete = call.method === 'DELETE';
@@ -147,14 +147,9 @@ export class Transport {
         this.budget.refund(spent);
         return outcome as ParsedResponse;
       }
-      if (next.type === 'fail') {
-        throw toClientError(outcome, {
-          applied: next.applied,
-          attempts: state.attempts,
-          url,
-          hasVersionCondition,
-        });
-      }
+      const { attempts } = state;
+      if (next.type === 'fail')
+        throw toClientError(outcome, { applied: next.applied, attempts, url, hasVersionCondition });
       if (outcome.type === 'answer' && outcome.status === 401) {
         this.tokens.invalidate(token);
         mayRenewToken = false;
@@ -173,12 +168,7 @@ export class Transport {
     remainingMs: () => number,
   ): Promise<ParsedResponse | FailedAttempt> {
     const { signal } = call;
-    const token = await withTimeout<string | FailedAttempt>(
-      remainingMs(),
-      signal,
-      noToken,
-      () => pendingToken,
-    );
+    const token = await withTimeout(remainingMs(), signal, noToken, () => pendingToken);
     if (typeof token === 'object') {
       this.tokens.invalidate(pendingToken);
       return token;
@@ -256,12 +246,8 @@ export class Transport {
  */
 export function createCountdown(limitMs: number, isWrite: boolean): () => number {
   // NaN, for example from a missing setting, would disable the limit.
-  if (typeof limitMs !== 'number' || !(limitMs >= 0)) {
-    throw new InvalidRequestError('timeoutMs must be a non-negative number', {
-      code: 'malformed-timeout',
-      applied: 'nothing',
-    });
-  }
+  if (typeof limitMs !== 'number' || !(limitMs >= 0))
+    throw invalidRequestError('timeoutMs must be a non-negative number', 'malformed-timeout');
   const [monotonic, wall] = [performance.now(), Date.now()];
   return () => {
     const timeLeftMs = limitMs - (performance.now() - monotonic);
