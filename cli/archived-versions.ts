@@ -1,4 +1,7 @@
-/** Reads a key's version history from the log archive, for versions that the cluster has compacted. */
+/**
+ * Reads old versions of a key, which the cluster no longer retains, from the log archive: the copy of all
+ * committed writes in a backup target.
+ */
 import { tmpdir } from 'node:os';
 import {
   inspect,
@@ -21,16 +24,22 @@ export interface ArchivedVersion {
   time: string;
   /** The value. Present only if this version was requested specifically. */
   valueBase64?: string;
-  /** Whether that version had a TTL or an owner. */
+  /** Whether the version had a TTL or an owner key. Present together with `valueBase64`. */
   expiring?: boolean;
 }
 
 export interface ArchiveOptions extends ConnectionOptions {
-  /** The cluster or timeline. Defaults to the running cluster, if the target has backups of it. */
+  /**
+   * The ID of the cluster whose archive is read, or of one of its timelines (a new one starts after accepted
+   * data loss). Defaults to the running cluster, if the backup target has backups of it.
+   */
   sourceCluster?: string;
 }
 
-/** Yields the versions of a key in the backup target `target`, newest first, or only the version `wantedVersion`. */
+/**
+ * Yields the archived versions of a key, latest first, without their values. With `wantedVersion`, yields
+ * only that version, with its value. `target` is the location of the backups.
+ */
 export async function* archivedVersions(
   target: string,
   key: string,

@@ -12,7 +12,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** Identifies the processes of a running command. It is sent to the watchdog as JSON. */
 export interface CommandIdentity {
   pid: number;
-  /** The ID in the environment of an interactive command; null if the command leads its own session. */
+  /**
+   * A random ID that an interactive command has in its environment, by which its descendants are found. Null
+   * for a non-interactive command, which is found by its own session instead.
+   */
   marker: string | null;
   /** The CLI's process ID. An interactive command shares its session. */
   parentPid: number;
@@ -22,16 +25,22 @@ interface ProcessEntry {
   pid: number;
   parent: number;
   group: number;
-  /** Available on Linux only. */
+  /** The session ID. Available on Linux only. */
   session?: number;
 }
 
 const pollMs = 20;
-/** Bounds the wait for a process that survives SIGKILL: it belongs to another user, or is blocked in I/O. */
+/**
+ * How long to wait for processes to exit after SIGKILL. One can survive it if it belongs to another user or
+ * is blocked in I/O.
+ */
 const killTimeoutMs = 5_000;
 
 export class CommandProcesses {
-  /** The result of the last scan. A process stays a member after its parent has exited. */
+  /**
+   * The command's processes as of the last scan. They are kept so that a process is still found after its
+   * parent has exited.
+   */
   private members: ProcessEntry[] = [];
   private session: number | undefined;
 

@@ -3,11 +3,11 @@ import { Help, Option, type Command } from 'commander';
 import { printNotice } from './output.js';
 
 interface DeprecatedName {
-  /** The current names of the affected commands. */
+  /** The commands that accept the deprecated name, by their current names. */
   commands: readonly string[];
   /** The deprecated option, or the deprecated command name if `option` is omitted. */
   old: string;
-  /** The current option. */
+  /** The current name of the option. Omitted if the command itself was renamed. */
   option?: string;
   /** The values that were renamed, from the old to the current spelling. */
   values?: ReadonlyMap<string, string>;

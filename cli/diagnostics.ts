@@ -29,7 +29,10 @@ export interface StatusResponse {
     lowReplicationFactor: number;
     settling?: number;
   };
-  /** Only a worker gives reasons, and only its own. */
+  /**
+   * The configuration that workers have rejected, such as an access policy. `reason` is present only in a
+   * worker's response, and only for that worker's own rejections.
+   */
   rejectedConfiguration?: { worker: string; kind: string; reason?: string }[];
   reportedBy: string;
 }

@@ -13,17 +13,22 @@ import type { Change } from '../client/src/index.js';
 import { UsageError } from './exit-codes.js';
 import { printNotice } from './output.js';
 
-/** Contains the prefix that the directory belongs to. */
+/** Name of the file that marks a directory as a mirror. It contains the key prefix that is mirrored. */
 const markerName = '.kvorum-watch';
 const temporaryName = '.kvorum-new';
 const maxNameBytes = 255;
-/** With any other prefix, such as `cfg`, the keys `cfg/a` and `cfga` would compete for one file. */
+/**
+ * Matches the prefixes that can be mirrored: those that are empty or end with a separator. With a prefix such
+ * as `cfg`, the keys `cfg/a` and `cfga` would compete for one file.
+ */
 const endsWithSeparator = /(^|[/:._=-])$/;
 
 export class DirectoryMirror {
-  /** The names in the listing that is in progress; null after `synced`. */
+  /**
+   * The file names seen so far while the watch lists the existing keys; null once that listing is complete.
+   */
   private listed: Set<string> | null = new Set();
-  /** The values of keys whose name is taken by a directory. */
+  /** The values that cannot be written yet because a directory has the name of their file, by file name. */
   private readonly shadowed = new Map<string, Uint8Array>();
 
   private constructor(
@@ -52,7 +57,7 @@ export class DirectoryMirror {
     return new DirectoryMirror(path.resolve(root), prefix);
   }
 
-  /** Applies one event of a watch with `initial`. */
+  /** Applies one watch event to the directory. The watch must have been started with `initial: true`. */
   async apply(change: Change<Uint8Array>): Promise<void> {
     if (change.type === 'reset') {
       this.listed = new Set();
@@ -96,7 +101,10 @@ export class DirectoryMirror {
     this.shadowed.set(name, value);
   }
 
-  /** Removes a file and the directories that become empty, and writes a key that one of them was shadowing. */
+  /**
+   * Removes a file and the directories that become empty. If a removed directory had the name of a key's
+   * file, that file is then written.
+   */
   private async remove(name: string): Promise<void> {
     if ((await this.kindOf(name)) === 'file') await rm(this.pathOf(name));
     for (const directory of [name, ...parentsOf(name)]) {

@@ -35,7 +35,10 @@ export interface CommandExit {
   receivedSignal: NodeJS.Signals | undefined;
 }
 
-/** Any other terminating signal ends the CLI, and the watchdog then stops the command. */
+/**
+ * The signals that the CLI forwards to the command. Any other terminating signal ends the CLI, and the
+ * watchdog process then stops the command.
+ */
 const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGALRM'] as const;
 /** Time between SIGTERM and SIGKILL for processes that are left after the command has exited. */
 const leftoverGraceMs = 5_000;
@@ -100,7 +103,10 @@ function isInteractive(): boolean {
   }
 }
 
-/** Stops a command's processes when its lease ends, and keeps the watchdog's deadlines up to date. */
+/**
+ * Stops a command's processes when its lock or job claim is lost. It also keeps the watchdog process informed
+ * of when to stop them, in case the CLI cannot.
+ */
 class Supervisor {
   private readonly graceMs: number;
   private killAt = Infinity;

@@ -24,7 +24,10 @@ function stopIfDue(): void {
   else scheduleCheck(waitMs);
 }
 
-/** The check runs after pending input has been read, so that it never acts on a superseded deadline. */
+/**
+ * Schedules `stopIfDue`. It runs after pending input has been read, so that it never acts on a deadline that
+ * the CLI has already replaced.
+ */
 function scheduleCheck(waitMs: number): void {
   clearTimeout(timer);
   timer = setTimeout(() => setImmediate(stopIfDue), Math.min(waitMs, 60_000));

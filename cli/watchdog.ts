@@ -1,6 +1,7 @@
 /**
- * The CLI's side of the watchdog: a separate process that stops the running command when the CLI cannot,
- * because the CLI was killed (SIGKILL, a crash) or is suspended (SIGSTOP, Ctrl-Z) while its lock expires.
+ * Starts and instructs the watchdog, a separate process that stops the user's command when the CLI cannot.
+ * That happens if the CLI is killed (SIGKILL, a crash), or if it is suspended (SIGSTOP, Ctrl-Z) while its
+ * lock expires.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';

@@ -1,4 +1,4 @@
-/** Makes files and directory entries durable. */
+/** Makes files and directory entries durable, and replaces files atomically. */
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 

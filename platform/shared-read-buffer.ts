@@ -23,7 +23,10 @@ interface ReadingHandle {
 
 type Fields = Record<symbol, unknown>;
 
-/** A subscription to a socket's data. `release` returns further data to the socket's regular readers. */
+/**
+ * A subscription to a socket's data. After `release`, further data is read from the socket as a normal
+ * stream.
+ */
 export interface SocketSubscription {
   release(): void;
 }

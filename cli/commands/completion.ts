@@ -16,7 +16,10 @@ interface Completions {
   first: string[];
 }
 
-/** Words omitted for the kubectl plugin, which starts no local cluster and already selects the target. */
+/**
+ * Commands and options that `kubectl kvorum` does not offer as completions. It cannot start a local cluster,
+ * and it always connects through Kubernetes.
+ */
 const hiddenFromKubectl = new Set([
   'start',
   'unquarantine',

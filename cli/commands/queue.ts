@@ -18,11 +18,11 @@ import { validateArgumentText, readValue } from '../value-input.js';
 
 interface EnqueueOptions extends ConnectionOptions {
   contentType?: string;
-  /** In milliseconds. */
+  /** Time before the job can be claimed, in milliseconds. */
   delay?: number;
 }
 
-/** All times are in milliseconds. */
+/** The options of `kvorum consume`. All times are in milliseconds. */
 interface ConsumeOptions extends ConnectionOptions {
   ttl: number;
   maxAttempts?: number;
@@ -113,7 +113,7 @@ async function consume(
   let started = 0;
   /** Jobs whose latest attempt in this process has failed. */
   const failed = new Set<string>();
-  /** Stops the loop and returns a job that has not had a fair attempt. */
+  /** Stops consuming, and puts the job back into the queue without counting the attempt. */
   const releaseAndStop = async (job: client.Job<Uint8Array>) => {
     stopping.abort();
     await client.release(store, job, { cancel: true });

@@ -71,7 +71,10 @@ function readEnvironment(name: string): string | undefined {
   return text === '' ? undefined : text;
 }
 
-/** Long-running commands tolerate longer outages, because aborting would waste the work already done. */
+/**
+ * Minimum request timeout of long-running commands such as `import`. They tolerate longer outages, because
+ * aborting would waste the work already done.
+ */
 const minBulkTimeoutMs = 50_000;
 
 /**

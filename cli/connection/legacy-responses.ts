@@ -11,7 +11,9 @@ const fieldNames = new Map([
   ['archived', 'partitionsCompleted'],
 ]);
 
-/** Current values by current field name and former value. */
+/**
+ * The values that were renamed after release 0.2.0. Maps `currentFieldName=oldValue` to the current value.
+ */
 const values = new Map<string, string | null>([
   ['waitingFor=nothing', null],
   ['state=up', 'ready'],

@@ -8,18 +8,18 @@ import { desiredReplicationFactor } from '../../core/ring/replication-factor.js'
 export interface ClusterMetadata {
   formatVersion: 1;
   clusterId: string;
-  /** Immutable once the directory contains data. */
+  /** The number of partitions. It cannot change once the directory contains data. */
   partitions: number;
   /** The replication factor of the last start. */
   replicationFactor: number;
-  /** Whether the user set that factor explicitly. */
+  /** Whether the user set `replicationFactor` explicitly. */
   replicationFactorChosen: boolean;
 }
 
 /** The topology requested by the user. Null means that the option was not given. */
 export interface RequestedTopology {
   partitions: number | null;
-  /** 0 selects the default: the number of workers, up to three. */
+  /** The number of replicas per partition. 0 selects the default: the number of workers, up to three. */
   replicationFactor: number | null;
   workers: number;
 }

@@ -104,7 +104,10 @@ export class DataDirectory {
   }
 }
 
-/** Returns the restore source as JSON, or ''. A controller ignores it if the cluster already exists. */
+/**
+ * Returns the backup that an unfinished restore reads from, as a `RestoreSpec` in JSON, or '' if there is
+ * none. The controller ignores it if the cluster already exists.
+ */
 function readRestoreSource(directory: string): string {
   const file = restoreFile(directory);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
@@ -212,8 +215,8 @@ function readMetadata(directory: string): ClusterMetadata | null {
 }
 
 /**
- * Throws StartupError if a partition would lose its quorum. An unreadable ring is left for the controller to
- * report.
+ * Throws StartupError if a partition would lose its quorum with only `workers` workers. The check is skipped
+ * if the controller's ring file (the replica placement) is unreadable, which the controller reports itself.
  */
 function rejectUnsafeScaleDown(directory: string, workers: number): void {
   let ring: RingRecord;
@@ -228,7 +231,8 @@ function rejectUnsafeScaleDown(directory: string, workers: number): void {
 }
 
 /**
- * Reconstructs the cluster metadata from the persisted ring. Returns null if the ring is missing or invalid.
+ * Reconstructs the cluster metadata from the controller's ring file (the replica placement). Returns null if
+ * that file is missing or invalid.
  */
 function metadataFromRing(directory: string): ClusterMetadata | null {
   const ring = readJson(ringFile(directory))?.ring as Partial<RingRecord> | undefined;

@@ -21,9 +21,14 @@ export class LocalCluster {
   private started = false;
   private ready = false;
   private usableSince: number | null = null;
-  /** Whether the message that any worker may fail has been printed. */
+  /**
+   * Whether the user has been informed that the cluster is fully replicated and tolerates a worker failure.
+   */
   private hasReportedReplication = false;
-  /** The kinds of rejected configuration that have been printed and are not corrected yet. */
+  /**
+   * The kinds of configuration, such as the access policy, that workers currently reject. Each is reported
+   * once.
+   */
   private rejected = new Set<string>();
   private stopping = false;
   private timer: NodeJS.Timeout | undefined;
@@ -33,9 +38,11 @@ export class LocalCluster {
     options: Pick<ManagedProcessOptions, 'restart' | 'restartDelayMs'>,
     private readonly display: Display,
     private readonly texts: {
-      /** Returns the message to print when the cluster first becomes usable. */
+      /** Returns the welcome message, which is printed when the cluster first becomes usable. */
       welcome: (processes: readonly ManagedProcess[], status: ClusterStatus) => string;
-      /** Returns the message to print once any worker may fail, if that was not yet true at the welcome. */
+      /**
+       * Returns the message to print if the cluster becomes fully replicated only after the welcome message.
+       */
       fullyReplicated: (processes: readonly ManagedProcess[]) => string;
     },
   ) {

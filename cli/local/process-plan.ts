@@ -33,13 +33,14 @@ export interface PlannedProcess {
 }
 
 /**
- * Returns the controller, followed by the workers. `given` contains the settings that were set explicitly.
+ * Returns the plan of each process: the controller's first, then the workers'. `given` contains the settings
+ * that the user set explicitly.
  */
 export function planProcesses(
   values: LauncherSettingValues,
   given: ReadonlyMap<string, string>,
   data: DataDirectory,
-  /** Null if TLS is disabled. */
+  /** The serving certificate of the workers; null if TLS is disabled. */
   certificate: CertificateFiles | null = null,
 ): PlannedProcess[] {
   const { host, port, workers, logLevel, acceptDataLoss, readMode } = values;

@@ -66,8 +66,9 @@ const program = {
   description: 'Verifies a backup by restoring it into a temporary cluster.',
 };
 /**
- * The environment without `KVORUM_*` settings, except for the backup secrets. They are meant for other
- * clusters: the temporary one must not take backups or require authentication.
+ * The environment of the temporary cluster. It omits all `KVORUM_*` settings except the backup secrets,
+ * because those settings are meant for other clusters. The temporary one must not take backups or require
+ * authentication.
  */
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^KVORUM_(?!BACKUP_(CREDENTIALS|IDENTITY)$)/.test(name)),
@@ -124,8 +125,8 @@ function isBackupAtFault(error: unknown): boolean {
 }
 
 /**
- * Copies the recovery point out of a Kubernetes volume, which the restore cannot read. Returns the
- * directory.
+ * Copies the selected backup data from a Kubernetes volume to a local directory, and returns that directory.
+ * A restore cannot read from such a volume directly.
  */
 async function copyToScratch(point: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
   const { store, backup, atMs } = point;
@@ -136,7 +137,10 @@ async function copyToScratch(point: Pick<KeyReaderTask, 'store' | 'backup' | 'at
   return location;
 }
 
-/** Restores the point that `source` has opened, and returns the number of keys that were compared. */
+/**
+ * Restores the backup that `source` has opened into a temporary cluster, and compares the cluster's keys with
+ * it. Returns the number of keys that were compared.
+ */
 async function tryRestore(from: string, source: KeySource): Promise<number> {
   const { directory: backup, hasLog, instantMs } = source.found;
   // Pinned, because a running cluster keeps adding recovery points.

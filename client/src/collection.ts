@@ -47,14 +47,17 @@ export interface WriteOptions {
    * with a `ConflictError` if the key does not exist. Without `ttl` and `owner`, the key becomes permanent.
    */
   ttl?: number | 'keep' | undefined;
-  /** The owner: another key with the same `{tag}`. This key is deleted when the owner expires or is deleted. */
+  /**
+   * Makes the key a dependent key, which is deleted when this owner key expires or is deleted. Both keys must
+   * contain the same hash tag, such as `{user-1}`.
+   */
   owner?: string | undefined;
 }
 
 /** Options for {@link Collection.put}. */
 export interface PutOptions extends CallOptions, WriteOptions {}
 
-/** Replaces the expiry of a key whose expiry is otherwise preserved. */
+/** Options that give a key a new TTL or owner, for operations that preserve both by default. */
 export interface ExpiryOptions {
   /** A new TTL in seconds. */
   ttl?: number | undefined;

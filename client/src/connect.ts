@@ -21,7 +21,10 @@ export interface ConnectOptions {
   fetch?: Fetch | undefined;
 }
 
-/** Long enough to retry successfully after a worker has spent its five-second deadline and returned 503. */
+/**
+ * Default timeout per call. It leaves time for a retry after a worker has tried for its full five seconds and
+ * returned 503.
+ */
 const defaultTimeoutMs = 15_000;
 
 /** Default endpoints: all workers of `npm start`, because any one may be down. */

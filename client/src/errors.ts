@@ -62,7 +62,7 @@ export class InvalidRequestError extends KvorumError {
   override name = 'InvalidRequestError';
 }
 
-/** Returns the error for a request that the client rejects without applying anything. Not part of the public API. */
+/** Creates an `InvalidRequestError` that states that nothing was applied. For internal use. */
 export function invalidRequestError(message: string, code = 'malformed-request'): InvalidRequestError {
   return new InvalidRequestError(message, { code, applied: 'nothing' });
 }

@@ -1,9 +1,10 @@
 /**
- * The compiled access policy, which the operator builds from all documents and the workers store. It contains
- * everything needed to authenticate and authorize clients without contacting another service. It has only
- * token hashes and public keys, no secrets. Its serialization is deterministic.
+ * The compiled access policy, which the operator builds from all `KvorumAccess` documents and sends to the
+ * workers. It contains everything needed to authenticate and authorize clients without contacting another
+ * service. It has only token hashes and public keys, no secrets. Its serialization is deterministic.
  *
- * A worker may be older than the operator. It ignores a grant that it cannot parse and enforces the others.
+ * A worker may run an older release than the operator. If it cannot parse a grant (the permissions of one
+ * document), it ignores that grant and enforces the others.
  */
 import { z } from 'zod';
 import { AccessDocumentError, parseGrantSpec, type AccessGrant } from './policy-parser.js';

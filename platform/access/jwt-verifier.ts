@@ -35,7 +35,7 @@ export interface VerifiedClaims {
   claims: Readonly<Record<string, unknown>>;
   /** Expiry time, including the clock skew tolerance, in milliseconds since the Unix epoch. */
   expiresAt: number;
-  /** Identifies the signing key. */
+  /** Identifies the key that signed the token: the issuer, followed by the public key as JSON. */
   key: string;
 }
 

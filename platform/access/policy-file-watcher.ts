@@ -35,7 +35,7 @@ interface Load extends PolicyFileState {
   shouldRetry: boolean;
 }
 
-/** Returns why the file is invalid, or '' if all of it is valid. Used before a cluster is started. */
+/** Returns why an access policy file is invalid, or '' if it is valid. Used before a cluster is started. */
 export function validatePolicyFile(file: string): string {
   try {
     parseAccessPolicy(readFileSync(file, 'utf8'));

@@ -76,7 +76,10 @@ export function acceptedSettingNames(key: string): string[] {
   return [...configFileKeys(key), ...(deprecated === undefined ? [] : configFileKeys(deprecated.key))];
 }
 
-/** Converts a value that was given under a deprecated name to its current spelling. */
+/**
+ * Translates a setting's value from its spelling in release 0.2.0, such as `off` to `none`. A value that was
+ * not renamed is returned unchanged.
+ */
 export function toCurrentSettingValue(key: string, text: string): string {
   const values = deprecatedSettings[key]?.values ?? {};
   return Object.entries(values).find(([old]) => old === text)?.[1] ?? text;

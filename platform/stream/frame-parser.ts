@@ -25,7 +25,8 @@ export function preamble(purpose: ConnectionPurpose): Uint8Array {
 
 export class FrameParser {
   /**
-   * The connection purpose that the peer declared in its preamble; null until the preamble has been received.
+   * Whether the peer opened a regular connection (`stream`) or a liveness check (`probe`). Null until the
+   * first bytes of the connection, which declare this, have been received.
    */
   purpose: ConnectionPurpose | null = null;
   private readonly chunks: Uint8Array[] = [];

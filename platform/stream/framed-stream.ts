@@ -134,7 +134,8 @@ export class FramedStream {
   }
 
   /**
-   * The connection purpose that the peer declared in its preamble; null until the preamble has been received.
+   * Whether the peer opened a regular connection (`stream`) or a liveness check (`probe`). Null until the
+   * first bytes of the connection, which declare this, have been received.
    */
   get purpose(): ConnectionPurpose | null {
     return this.parser.purpose;

@@ -52,8 +52,9 @@ export async function* executeBatchRows(
 }
 
 /**
- * Returns the leading rows that fit in one request. Stops before a write to a key that the request reads,
- * because that read may have to be repeated.
+ * Returns the leading operations that fit in one request. The request ends before a write to a key that it
+ * has already read: if the response has no space for the value, that read is sent again later, and must not
+ * see the write.
  */
 function takeRequestRows(rows: readonly OperationRow[]): readonly OperationRow[] {
   const read = new Set<string>();

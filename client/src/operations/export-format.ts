@@ -15,13 +15,13 @@ export interface ExportRow {
   contentType?: string;
   /** The version in the exporting cluster. An import ignores it. */
   version?: string;
-  /** Remaining seconds. If `expiresAt` is also present, the earlier expiry applies. */
+  /** The remaining TTL in seconds. If `expiresAt` is also present, the earlier expiry applies. */
   ttl?: number | 'keep';
   /** The expiry time of the key or of its owner, in RFC 3339 format. */
   expiresAt?: string;
-  /** The end of the delay of a job, in RFC 3339 format. */
+  /** For a delayed job in a queue, the time from which it can be claimed, in RFC 3339 format. */
   notBefore?: string;
-  /** The owner of a dependent key. */
+  /** The owner key, with which this key is deleted. */
   owner?: string;
   deleted?: boolean;
   ifAbsent?: boolean;
@@ -57,7 +57,7 @@ const fieldTypes = new Map<string, string>([
 const deletionFields = ['key', 'deleted', 'version', 'ifMatch', 'ifNoneMatch'];
 const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
 const trailerFields = ['end', 'rows', 'omitted'];
-/** The largest value that a cluster can be configured to accept, with every byte escaped. */
+/** Maximum size of a line. It fits the largest value that any cluster accepts, with every byte escaped. */
 const maxLineBytes = 6 * 16 * 2 ** 20 + 64 * 1024;
 const maxTtlSeconds = 315_360_000;
 const newline = 0x0a;
@@ -157,7 +157,7 @@ function trailerProblem(fields: Record<string, unknown>, rows: number): string |
   return fields.rows === rows ? undefined : `the file has ${rows} rows, but its trailer says ${fields.rows}`;
 }
 
-/** Checks everything that does not depend on the limits of a cluster. */
+/** Returns why a row is invalid, or undefined. Size limits, which depend on the cluster, are not checked. */
 function rowProblem(fields: Record<string, unknown>): string | undefined {
   for (const [name, value] of Object.entries(fields)) {
     const type = fieldTypes.get(name);

@@ -35,7 +35,7 @@ interface HistoryRow extends Row {
   version: string;
   deleted?: true;
   created?: true;
-  /** The version had a TTL or an owner. */
+  /** Present if the key had a TTL or an owner key in this version. */
   expiring?: true;
   bytes?: number;
 }
@@ -113,7 +113,10 @@ export async function undo(
   return { key, version, restored: wanted.version };
 }
 
-/** Writes an earlier value, provided that `latest` is still the state of the key. */
+/**
+ * Writes an earlier value again and returns the new version. The write fails if the key has changed since the
+ * version `latest`.
+ */
 async function restoreValue(
   store: HttpCollection<unknown>,
   key: string,

@@ -21,7 +21,10 @@ export interface ImportOptions extends CallOptions {
   dryRun?: boolean | undefined;
 }
 
-/** The number of rows by outcome. The last five fields are filled only with the option `onConflict`. */
+/**
+ * The number of rows by outcome. `created`, `replaced`, `unchanged`, `skipped` and `sampleKeys` are filled
+ * only with the option `onConflict`.
+ */
 export interface ImportResult {
   /** Rows that were stored, including deletions. */
   rows: number;
@@ -37,16 +40,22 @@ export interface ImportResult {
   unchanged: number;
   /** Keys that have a different value, which was kept. */
   skipped: number;
-  /** Up to ten keys of each outcome. */
+  /** Up to ten examples each of the keys that were created, replaced and skipped. */
   sampleKeys: Record<'created' | 'replaced' | 'skipped', string[]>;
 }
 
 type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
 
 const maxRequestRows = 1_000;
-/** In characters. With one more row, a request stays below the size that a worker validates before writing. */
+/**
+ * Maximum length of a request body, in characters. Even with one more row, a request is small enough for the
+ * worker to validate all of it before writing.
+ */
 const maxRequestLength = 2 ** 20;
-/** Limits the characters of rows that wait for their owner, including an allowance per row. */
+/**
+ * Maximum total length, in characters, of the rows that are held back until their owner key has been
+ * imported. Each row counts `deferredRowOverhead` extra.
+ */
 const maxDeferredLength = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
 const maxSamples = 10;
@@ -87,7 +96,7 @@ export async function importKeys(
   return run.finish();
 }
 
-/** Groups lines by the limits of one request. */
+/** Splits the lines of an export into groups that each fit in one import request. */
 export async function* groupLines(
   lines: AsyncIterable<ExportLine> | Iterable<ExportLine>,
 ): AsyncGenerator<ExportLine[], void, undefined> {
@@ -125,10 +134,10 @@ class ImportRun {
     skipped: 0,
     sampleKeys: { created: [], replaced: [], skipped: [] },
   };
-  /** Dependent rows whose owner did not exist when they were sent, by key. */
+  /** The rows whose owner key did not exist yet when they were sent, by key. They are sent again after it. */
   private readonly deferred = new Map<string, ExportLine>();
   private deferredLength = 0;
-  /** The rows that fail the import because their owner is missing. */
+  /** The first of the rows that could not be stored for lack of their owner key, and their number. */
   private unresolved: { first: ExportLine; count: number } | undefined;
   private hasOverflowed = false;
   /** The last line that has been sent successfully. */
@@ -201,7 +210,9 @@ class ImportRun {
     this.unresolved.count += 1;
   }
 
-  /** Returns the result, or throws if rows could not be stored because of their owner. */
+  /**
+   * Returns the result of the import. Throws if rows could not be stored because their owner key is missing.
+   */
   finish(): ImportResult {
     for (const line of this.deferred.values()) {
       // An owner with an expiry time can legitimately be gone.
@@ -220,7 +231,7 @@ class ImportRun {
     throw new UnknownOutcomeError(message, { code: 'invalid-import', applied: 'unknown' });
   }
 
-  /** Adds to an error which rows were stored. */
+  /** Returns the error to throw for a failed import. Its message states which rows were stored before. */
   describeFailure(error: unknown): unknown {
     const { rows } = this.result;
     const isAborted = this.options.signal?.aborted === true;
@@ -238,7 +249,10 @@ class ImportRun {
     return new UnknownOutcomeError(message, { code, requestId, attempts, applied: 'unknown', cause: error });
   }
 
-  /** Rewrites a worker's message about one request so that it refers to the file. */
+  /**
+   * Rewrites a worker's error message so that its line number refers to the file instead of the request.
+   * Removes the worker's statement of which rows of that request were stored.
+   */
   private withFileLines(message: string): string {
     if (this.inFlight.length === 0) return message;
     const rewritten = message

@@ -6,8 +6,9 @@ type Fields = Record<string, unknown>;
 const legacyOptions = { with: 'owner', atLeast: 'minVersion', existing: 'onConflict' };
 
 /**
- * These fields appear in export files, and in the responses of workers that have not been upgraded yet.
- * Ignoring them would truncate listings and empty binary values.
+ * The current name of each JSON field that was renamed after release 0.2.0. The old names appear in old
+ * export files, and in the responses of workers that have not been upgraded yet. Ignoring them would truncate
+ * listings and empty binary values.
  */
 const legacyFields = {
   with: 'owner',

@@ -1,11 +1,14 @@
 /** The layout of a queue's keys, as described in the API reference. */
 
-/** Follows the queue's prefix in the key of a dead-lettered job. */
+/** The text that follows the queue's prefix in the key of a dead-lettered job, as in `{mails}/~dead/…`. */
 export const deadLetterSegment = '~dead/';
 
 const maxJobKeyBytes = 1_000;
 
-/** Returns whether a key that starts with `queue` is a job that a claim on that queue can deliver. */
+/**
+ * Returns whether `key`, which starts with `queue`, is a job that can be claimed from that queue. Dead
+ * letters and overlong keys are not.
+ */
 export function belongsToQueue(queue: string, key: string): boolean {
   return (
     !key.includes(deadLetterSegment, queue.length) && new TextEncoder().encode(key).length <= maxJobKeyBytes

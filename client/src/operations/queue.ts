@@ -48,8 +48,8 @@ export interface ReleaseOptions extends CallOptions {
   /** Makes the job available immediately, and does not count this delivery as an attempt. */
   cancel?: boolean | undefined;
   /**
-   * Counts this delivery as at least this attempt. Use it to restore a count that a `put` has reset. It cannot
-   * be combined with `delay` or `cancel`.
+   * Raises the job's attempt count to at least this number. Use it after a `put` of the job has reset the
+   * count. It cannot be combined with `delay` or `cancel`.
    */
   minAttempt?: number | undefined;
 }
@@ -64,7 +64,7 @@ export interface Released extends WriteResult {
 export interface Delivery {
   job: Omit<ClaimedJob<unknown>, 'value'>;
   row: Row;
-  /** The earliest time at which the claim's TTL can have started. */
+  /** The earliest time at which the server can have granted the claim, and thus started its TTL. */
   since: ClockReading;
 }
 
@@ -195,7 +195,7 @@ export function requestDelivery(
   });
 }
 
-/** A 204 response has no version, and is a success nevertheless. */
+/** Marks a 204 response (no job is available) as a success, although it has no version header. */
 function read(response: ParsedResponse): ParsedResponse {
   return response.status === 204 ? { ...response, code: 'done' } : response;
 }

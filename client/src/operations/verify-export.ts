@@ -8,8 +8,8 @@ import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /**
- * How a key differs from its row in an export: it is `notFoundStatus`, has a `different` value or content type, or is
- * `permanent`, which means that it has the row's value but has lost its TTL or owner.
+ * How a key in the cluster differs from its row in an export. It is `absent`, has a `different` value or
+ * content type, or is `permanent`: it has the row's value, but has lost its TTL or owner.
  */
 export type Difference = 'absent' | 'different' | 'permanent';
 

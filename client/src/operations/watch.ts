@@ -70,7 +70,7 @@ export interface WatchOptions extends WatchLimits {
 export interface WatchKeysOptions extends WatchLimits {
   /** Watches the keys with this prefix. Without `prefix` and `key`, the whole collection is watched. */
   prefix?: string | undefined;
-  /** Watches this key, in addition to `prefix`. */
+  /** Watches this single key. If `prefix` is also set, both are watched. */
   key?: string | undefined;
 }
 

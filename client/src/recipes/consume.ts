@@ -50,7 +50,7 @@ const minPollMs = 500;
 /** Interval at which `untilEmpty` checks whether other consumers have completed the remaining jobs. */
 const emptyCheckMs = 1_000;
 const maxRewrittenJobs = 1_000;
-/** Errors that a retry cannot fix. */
+/** The errors of a claim request that stop the consumer, because a retry cannot fix them. */
 const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
 
 /**
@@ -101,8 +101,9 @@ interface UnreportedFailure<Value> {
 
 class Consumer<Value> {
   /**
-   * Jobs whose handler stored a new value and then threw. That write ended the claim and reset the attempt
-   * count, so the failure could not be reported. This consumer reports it when it next receives the job.
+   * Failed attempts that the server has not counted, by job key. This happens if a handler overwrites its job
+   * and then throws: the write ends the claim and resets the attempt count. The consumer reports the failure
+   * when it next receives the job.
    */
   private readonly rewritten = new Map<string, UnreportedFailure<Value>>();
   private readonly onError: NonNullable<ConsumeOptions<Value>['onError']>;
@@ -197,7 +198,10 @@ class Consumer<Value> {
     this.rewritten.set(job.key, { job: { ...job, attempt }, error, isReported: false });
   }
 
-  /** Releases a job to report the failure that the server missed (see `rewritten`). Returns whether it did. */
+  /**
+   * If the job has a failed attempt that the server has not counted (see `rewritten`), releases the job with
+   * the corrected attempt count. Returns whether it was released, in which case it must not be processed.
+   */
   private async reportMissedFailure({ job }: Delivery): Promise<boolean> {
     const failure = this.rewritten.get(job.key);
     if (failure === undefined || failure.isReported) return false;

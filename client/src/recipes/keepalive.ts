@@ -18,7 +18,7 @@ import { sleep } from '../transport/timeout.js';
 
 export interface HeldResource {
   token: string;
-  /** Earliest time at which the TTL can have started: when its request was sent. */
+  /** When the request that acquired the lock or claim was sent. Its TTL cannot have started earlier. */
   since: ClockReading;
 }
 
@@ -35,7 +35,7 @@ interface Lease extends HeldResource {
 interface KeepaliveState extends Lease {
   workAbort: AbortController;
   isDone: AbortSignal;
-  /** Replaced after each renewal. */
+  /** When the current TTL started and when to renew it. It is replaced after each renewal. */
   timing: KeepaliveTiming;
 }
 
@@ -83,8 +83,8 @@ export async function runWithKeepalive<Result>(
 }
 
 /**
- * Returns the timing with which the work starts. The TTL counts from the first attempt of the acquisition, so
- * retries can use it up although the last attempt has only just succeeded. It is then renewed first.
+ * Returns the keepalive timing for a lock or claim that was just acquired. Its TTL is counted from the first
+ * attempt to acquire it, so retries can have used up most of the TTL. In that case it is renewed first.
  */
 async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
   const { collection, key, token, since, ttlMs, signal } = lease;

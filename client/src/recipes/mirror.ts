@@ -64,7 +64,10 @@ export function mirror<Value>(
   });
 }
 
-/** Applies a watch to `map`. During a listing, readers see the previous state until the new one is complete. */
+/**
+ * Keeps `map` up to date from a watch, until the watch fails. While all keys are being reloaded, `map` keeps
+ * its previous contents.
+ */
 async function follow<Value>(
   map: MirrorMap<Value>,
   collection: Collection<Value>,

@@ -161,12 +161,18 @@ export async function transaction<Value, Result>(
   }
 }
 
-/** Values stay encoded until `work` asks for them, so that a version is known even if its value is invalid. */
+/**
+ * The reads of a transaction, by key. Values are kept encoded, so that a key's version is known even if its
+ * value cannot be decoded.
+ */
 type Reads = Map<string, Promise<Entry<Uint8Array> | undefined>>;
 
 class Attempt<Value> implements Transaction<Value> {
   readonly reads: Reads = new Map();
-  /** Whether a write can cause a conflict although no key that was read has changed. */
+  /**
+   * Whether a write has a condition of its own, such as `ifMatch`. The commit can then fail with a conflict
+   * although no key that was read has changed.
+   */
   hasOwnConditions = false;
   private readonly writes = new Map<string, Write<Value>>();
   private readonly enqueues: Write<Value>[] = [];

@@ -76,7 +76,10 @@ function validateOperations(operations: readonly Operation[]): MemoryResponse | 
     .find((found) => found !== undefined);
 }
 
-/** Returns whether a write meets its conditions. Its owner can be written by the same `transaction`. */
+/**
+ * Returns whether a write meets its conditions, and whether its owner key, if it has one, exists.
+ * `transaction` contains the other writes of its transaction, which may create or delete that owner.
+ */
 function isWritable(table: MemoryTable, write: Operation, transaction: readonly Operation[] = []): boolean {
   if (unmetCondition(write, table.get(write.key)) !== undefined) return false;
   if (write.owner === undefined) return true;

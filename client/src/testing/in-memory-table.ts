@@ -20,7 +20,7 @@ export interface MemoryRow {
 export interface MemoryChange {
   key: string;
   version: string;
-  /** The new row, or undefined for a deletion. */
+  /** The row after the change, or undefined for a deletion. */
   row?: MemoryRow;
   expired?: true;
 }
@@ -61,7 +61,10 @@ export class MemoryTable {
     this.put(to, { value, contentType, expiresAtMs, version });
   }
 
-  /** Ends a claim or delay: dead-letters the job after its last attempt, and otherwise delays it. */
+  /**
+   * Ends the claim or delay of a job. After its last attempt, the job moves to the dead-letter queue.
+   * Otherwise it can be claimed again after `delaySeconds`. Returns its key and version afterwards.
+   */
   endClaim(key: string, row: MemoryRow, delaySeconds: number): { key: string; version: string } {
     const { queue = '', maxAttempts = 0, maxRetryAfter = 0 } = row.delivery ?? {};
     const version = this.nextVersion();

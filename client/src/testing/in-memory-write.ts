@@ -6,7 +6,7 @@ import type { MemoryRow } from './in-memory-table.js';
 export interface MemoryWrite {
   op: string;
   key: string;
-  /** A version or `*`. */
+  /** The version that the key must have, or `*` if it only has to exist. */
   ifMatch?: string | undefined;
   ifAbsent?: boolean | undefined;
   ttl?: number | 'keep' | undefined;

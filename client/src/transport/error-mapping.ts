@@ -25,7 +25,7 @@ interface FailedCall {
   applied: Applied;
   attempts: number;
   url: string;
-  /** Whether the condition specifies a version, so that no attempt can succeed after it has failed. */
+  /** Whether the write requires a specific version of a key. Once that has failed, no attempt can succeed. */
   hasVersionCondition?: boolean;
 }
 

@@ -107,8 +107,9 @@ export async function* getRows<Item>(
 }
 
 /**
- * Like {@link requestJson}, for multi-key writes. Records the versions that `extractVersions` extracts in the session.
- * Keys without a version, or all keys if the call fails, are next read from the primary.
+ * Like {@link requestJson}, for a write of several keys. In a session, it records the new version of each
+ * key, which `extractVersions` finds in the response. The next read of a key goes to the primary if the
+ * response has no version for it, or if the call fails.
  */
 export async function requestJsonWrite<Answer>(
   store: HttpCollection<unknown>,

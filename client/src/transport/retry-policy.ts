@@ -3,9 +3,10 @@
  * is pure, so that every case can be tested without a network.
  *
  * Every write has an idempotency key, so retrying is always safe. Failing needs care, because an attempt
- * without a response may still be in flight. A later response resolves that uncertainty only if it is a
- * success, which the server records under the idempotency key, or a failed condition on a specific version,
- * which can never hold again. A deletion is the exception: an earlier attempt may have deleted dependent keys.
+ * without a response may still be in flight. Only two later responses resolve that uncertainty. One is a
+ * success, which the server records under the idempotency key. The other is a failed condition on a specific
+ * version, which can never hold again. That does not apply to a deletion, whose earlier attempt may already
+ * have deleted dependent keys (keys that are deleted together with their owner key).
  */
 import type { Applied } from '../errors.js';
 import type { ParsedResponse } from './response.js';
@@ -33,7 +34,9 @@ export type AttemptOutcome =
 
 export interface CallState {
   isWrite: boolean;
-  /** Whether the condition specifies a version. Once it fails, it can never hold again. */
+  /**
+   * Whether the write requires a specific version of a key. Once that has failed, it can never hold again.
+   */
   hasVersionCondition: boolean;
   /** Whether the call deletes a key, and can therefore be applied in part if the key has dependent keys. */
   isDelete: boolean;
@@ -93,8 +96,9 @@ export function decideRetry(call: CallState, outcome: AttemptOutcome, input: Ret
 }
 
 /**
- * Plans a retry, or returns undefined to fail. Retries that cannot amplify an overload cost no budget: those
- * of unsent requests, and the first after a worker failure, which all of its pending calls need at once.
+ * Plans a retry, or returns undefined if the call must fail. Two kinds of retry do not use the retry budget,
+ * because they cannot amplify an overload. One is the retry of a request that was never sent. The other is
+ * the first retry after a worker failure, which all calls pending on that worker need at the same time.
  */
 function retry(call: CallState, outcome: AttemptOutcome, input: RetryInput): RetryDecision | undefined {
   const hasResponse = outcome.type === 'answer';

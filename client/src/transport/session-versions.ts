@@ -6,19 +6,28 @@
 const maxKeys = 1_000;
 
 interface TrackedVersion {
-  /** Empty if the next read must go to the primary, because the key was absent or a write of it failed. */
+  /**
+   * The latest version that the session has seen. Empty if the next read must go to the primary, because the
+   * key was absent or a write to it failed.
+   */
   version: string;
-  /** Value of `clock` when this was recorded. */
+  /** The value of `SessionVersions.clock` when this version was recorded. */
   recordedAt: number;
 }
 
 export class SessionVersions {
   private readonly keys = new Map<string, TrackedVersion>();
   private evicted: TrackedVersion | undefined;
-  /** Logical clock that counts recorded versions. Callers pass its value at the start of a call to `record`. */
+  /**
+   * A logical clock that counts recorded versions. A caller reads it before sending a request, and passes
+   * that value to `record` as `startedAt`.
+   */
   clock = 0;
 
-  /** Returns the minimum version for a read: empty to require the primary, or undefined for no constraint. */
+  /**
+   * Returns the oldest version of `key` that a read may return. An empty string means that the read must go
+   * to the primary, and undefined means that any version is acceptable.
+   */
   versionOf(key: string): string | undefined {
     return this.known(key)?.version;
   }

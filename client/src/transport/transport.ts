@@ -37,11 +37,14 @@ export interface Call extends CallOptions {
   target: string;
   headers?: Record<string, string>;
   body?: string | Uint8Array;
-  /** Whether the condition specifies a version. */
+  /** Whether the write requires a specific version of a key, as with `ifMatch`. */
   hasVersionCondition?: boolean;
   /** How long the server may hold a blocking request before it responds. */
   waitMs?: number;
-  /** Replaces the target after the first attempt has failed, and restarts the time limit. For reads only. */
+  /**
+   * The path and query to use for retries instead of `target`, and a new timeout that starts when the first
+   * attempt fails. For reads only.
+   */
   retry?: { target: string; timeoutMs: number };
   /** Post-processes a response, to recognize a success that has no version header. */
   read?: (response: ParsedResponse) => ParsedResponse;
@@ -55,7 +58,7 @@ export interface TransportOptions {
 }
 
 /**
- * Timeout for the response headers of one attempt. Exceeds the five seconds for which a worker itself tries.
+ * Timeout for the response headers of one attempt. It exceeds a worker's own five-second request deadline.
  */
 const responseTimeoutMs = 7_000;
 /** Additional time per request byte, which allows for an upload rate of 64 KiB/s. */
@@ -86,7 +89,8 @@ export class Transport {
   private endpoint: number;
   private readonly budget = new RetryBudget();
   /**
-   * Random prefix of idempotency keys. A counter follows it, which gives the server's index good locality.
+   * Random prefix of this client's idempotency keys. A counter follows it, so that consecutive keys are close
+   * together in the server's index.
    */
   private readonly idempotencyKeyPrefix = randomId();
   private writes = 0;
