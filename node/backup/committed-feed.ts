@@ -36,8 +36,8 @@ interface FollowedPartition {
   readSeq: number;
   isReading: boolean;
   /**
-   * Function that lets log compaction remove the entries that have not been read yet. Null before the first
-   * poll.
+   * Releases the hold that keeps log compaction from removing the partition's unread entries. Null until the
+   * first poll creates that hold.
    */
   release: (() => void) | null;
 }
@@ -97,7 +97,10 @@ export class CommittedFeed {
     return this.followed.get(partition)?.readSeq;
   }
 
-  /** Records that the child has processed `bytes`. Returns whether the feed should be polled immediately. */
+  /**
+   * Records that the child process has processed `bytes` bytes of log entries. Returns whether more entries
+   * are waiting, in which case the caller should poll immediately.
+   */
   acknowledge(bytes: number): boolean {
     this.inFlightBytes -= bytes;
     return this.isBehind;

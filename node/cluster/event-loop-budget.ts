@@ -20,7 +20,10 @@ export class EventLoopBudget {
     private readonly defer: (run: () => void) => void,
   ) {}
 
-  /** True if the budget is exhausted, so that further work must call `wait`. */
+  /**
+   * Whether the budget of this event loop iteration is used up. If so, further work must be queued with
+   * `wait`.
+   */
   get isSpent(): boolean {
     return this.spent >= this.perIteration;
   }

@@ -9,7 +9,7 @@ import type { LogFile, LogSummary } from './log/log-file.js';
 import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
 
-/** Identifies the worker that is opening the local store, and this start of its process (`runId`). */
+/** Identifies the worker that is opening its database files. `runId` identifies this start of its process. */
 export interface WorkerBootIdentity {
   worker: string;
   runId: string;

@@ -38,7 +38,10 @@ import { TableFile } from './table/table-file.js';
 export interface LogStoreOptions {
   paths: StorePaths;
   clusterId: string;
-  /** Identifies the worker that opens the log, and the current start of its process. */
+  /**
+   * The worker that opens the log, and the ID of its current process start. If omitted, any owner is
+   * accepted.
+   */
   boot?: WorkerBootIdentity;
   limits: Limits;
   stats: StorageStats;
@@ -74,7 +77,7 @@ export class LogStore implements Log {
   private readonly commitStrategy;
   /** Number of transactions written on the main thread. */
   inlineCommits = 0;
-  /** The writer thread's current job, or null if it is idle. */
+  /** The batch or checkpoint that the log's writer thread is working on, or null if that thread is idle. */
   private busy: { batch: LogBatch; results: LogResult[] } | 'checkpoint' | null = null;
   private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;

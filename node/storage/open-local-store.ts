@@ -20,9 +20,15 @@ import { walSizeLimitForDisk } from './wal.js';
 
 export interface OpenLocalStoreOptions {
   clusterId: string;
-  /** Random hexadecimal ID for the store, used only if the directory has no store yet. */
+  /**
+   * Random hexadecimal ID to assign to the database files if they have to be created. Otherwise it is
+   * ignored.
+   */
   newStoreId: string;
-  /** The worker that opens the store, and its boot. If omitted, a store with any owner is accepted. */
+  /**
+   * The worker that opens the database files, and the ID of its current process start. If omitted, files that
+   * belong to any worker are accepted.
+   */
   boot?: WorkerBootIdentity;
   limits: Limits;
   /**
@@ -30,7 +36,10 @@ export interface OpenLocalStoreOptions {
    * process must exit, and its next start syncs the files before it responds to anything.
    */
   onFailure: (error: Error) => void;
-  /** Called when another process has locked a file, and again every ten seconds while that lasts. */
+  /**
+   * Called when another process has locked a database file, and then every ten seconds until it releases the
+   * lock.
+   */
   onLocked?: (locked: LockedFile) => void;
   /**
    * Called when the scrub finds corrupt rows in a partition, or with null if the file's structure is corrupt.

@@ -19,7 +19,7 @@ export class PolicyFile implements PolicyStore {
   readonly stored: SerializedPolicy | null;
   /** Number of policies rejected as invalid, including the one found on disk. */
   rejectedCount = 0;
-  /** Why the most recent document was rejected; '' if it was accepted. */
+  /** Why the most recent access policy was rejected, or '' if it was accepted. */
   problem = '';
   /** Called with each policy that takes effect. */
   adopt: (policy: SerializedPolicy) => void = () => undefined;

@@ -13,7 +13,10 @@ import path from 'node:path';
 import type { QuarantinedStore } from '../../core/protocol/model/quarantine.js';
 import { syncPath } from '../../platform/file-sync.js';
 
-/** Kind of quarantine: `disowned` may be deleted to free space, `kept` is retained for manual review. */
+/**
+ * What may happen to quarantined database files. `disowned` files may be deleted automatically to free space.
+ * `kept` files are retained for manual review.
+ */
 export type QuarantineKind = 'disowned' | 'kept';
 
 /**
@@ -28,7 +31,7 @@ const pattern = /^(log\.db|table\.db)\.(disowned|kept)-(\d+)(-wal|-shm)?$/;
 
 interface QuarantinedFile {
   name: string;
-  /** The file's name before it was quarantined. */
+  /** The name that this file had before it was quarantined, such as `log.db`. */
   original: string;
   kind: string;
   number: number;
@@ -74,7 +77,10 @@ export function listRestorableQuarantineNumbers(directory: string): number[] {
     .sort((a, b) => a - b);
 }
 
-/** Returns whether unquarantining was interrupted: the table has been restored, but the log has not. */
+/**
+ * Returns whether moving a store out of quarantine was interrupted halfway: its table file has been renamed
+ * back, but its log file has not.
+ */
 export function isUnquarantineInterrupted(directory: string, number: number): boolean {
   const names = readdirSync(directory);
   const quarantined = parseNames(names).filter((file) => file.number === number);
@@ -123,8 +129,8 @@ export function quarantineFiles(directory: string, requestedKind: QuarantineKind
 }
 
 /**
- * Returns the name of the marker file left by a quarantine that was interrupted after it renamed the log
- * file. Returns undefined if there is none.
+ * Detects a quarantine that was interrupted after it renamed the log file. Returns the name of the marker
+ * file that it left behind, or undefined if no quarantine was interrupted.
  */
 export function findInterruptedQuarantine(directory: string): string | undefined {
   const names = readdirSync(directory);
@@ -146,8 +152,9 @@ function createMarker(directory: string, name: string): void {
 }
 
 /**
- * Unquarantines a store. The directory must be locked and have no active store. The log is renamed last,
- * because the store is not valid until then.
+ * Moves the database files with this quarantine number out of quarantine. The directory must be locked, and
+ * must have no active database files. The log file is renamed last, because the files are not valid without
+ * it.
  */
 export function unquarantineFiles(directory: string, number: number): void {
   const found = parseNames(readdirSync(directory)).filter((file) => file.number === number);

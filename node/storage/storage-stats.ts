@@ -8,7 +8,7 @@ const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'scrubCorrupt
 type TotalName = (typeof totalNames)[number];
 
 export class StorageStats {
-  /** Number of entries per log transaction. */
+  /** Histogram of the number of log entries per transaction. */
   readonly commitEntries: BucketHistogram;
   readonly commitSeconds: BucketHistogram;
   readonly applySeconds: BucketHistogram;

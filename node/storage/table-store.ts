@@ -46,7 +46,7 @@ export interface TableStoreOptions {
 /** Default delay before space freed by deletions is returned to the disk. */
 const defaultVacuumDelayMs = 60_000;
 
-/** Responses to the requests that may change idempotency records. */
+/** The table thread's responses after which cached idempotency records may be outdated. */
 const writeReplyTypes = new Set<TableReply['type']>(['applied', 'installed', 'done']);
 
 export class TableStore implements Table {

@@ -122,15 +122,20 @@ function resolveNumber(directory: string, requested: number | null): number {
   );
 }
 
-/** Returns whether an earlier attempt was interrupted between renaming the two files. */
+/**
+ * Returns whether a requested unquarantine of this store was interrupted between renaming its table file and
+ * renaming its log file.
+ */
 function isFinishing(directory: string, number: number): boolean {
   return readUnquarantineRequest(directory) === number && isUnquarantineInterrupted(directory, number);
 }
 
 /**
- * Verifies that both quarantined files are readable and have the same owner as the active store. Without an
- * active store, the worker's next start checks the owner and changes nothing on a mismatch. It also
- * checkpoints both files, so that each is complete without its WAL.
+ * Verifies that the quarantined log and table files are readable, and checkpoints them so that each is
+ * complete without its WAL.
+ *
+ * The files must belong to the same cluster and worker as the active ones. If there are no active files, the
+ * worker checks this at its next start instead, and changes nothing on a mismatch.
  */
 function verifyQuarantinedStore(directory: string, number: number, activeLog: string): void {
   const log = quarantinedFilePath(directory, 'log.db', number);
@@ -163,7 +168,10 @@ function checkpointFile(file: string): void {
   }
 }
 
-/** Returns the cluster of a log, and its worker if one has started on it. */
+/**
+ * Returns the cluster ID recorded in a log file, and the ID of the owning worker if a worker has ever used
+ * it.
+ */
 function readOwner(file: string): { clusterId: string; worker?: string } {
   const database = new Database(file, { fileMustExist: true });
   try {

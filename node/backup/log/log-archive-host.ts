@@ -22,14 +22,18 @@ export interface LogArchiveSupervisorOptions {
   replicas: () => CommittedEntrySource;
   report: (controller: string, report: LogArchiveReport) => void;
   logger: Logger;
-  /** Starts the archiver. Defaults to spawning a child process. */
+  /**
+   * Starts the child process that writes the log archive. Tests replace it with an in-process implementation.
+   */
   startChild?: StartChild<LogArchiverCommand, LogArchiverReport>;
   /** Calls `run` periodically, and returns a function that stops it. Defaults to `setInterval`. */
   repeat?: (intervalMs: number, run: () => void) => () => void;
 }
 
 interface SessionEntry {
-  /** The session's controller, or null if it has disconnected. */
+  /**
+   * ID of the controller that manages this archiving session, or null if that controller has disconnected.
+   */
   controller: string | null;
   session: LogArchiveSession;
   location: LogArchiveLocation;
@@ -154,7 +158,7 @@ export class LogArchiveSupervisor {
   }
 }
 
-/** Returns whether the session's controller has disconnected. */
+/** Returns whether the controller that manages a log archiving session has disconnected. */
 function isOrphaned({ controller }: SessionEntry): boolean {
   return controller === null;
 }

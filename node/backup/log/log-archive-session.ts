@@ -17,8 +17,8 @@ import type { Child } from '../supervisor.js';
 type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 
 /**
- * Number of recent file upload reports to keep for resending. It exceeds the number of files that are
- * uploaded between two restore points.
+ * Number of recent "file uploaded" reports that are kept so that they can be resent to a controller. It
+ * exceeds the number of files that are uploaded between two restore points.
  */
 const maxStoredReports = 128;
 
@@ -71,8 +71,8 @@ export class LogArchiveSession {
   }
 
   /**
-   * Hands this session over to a new controller. The session stops reading log entries, and reports its
-   * uploaded files to that controller.
+   * Transfers this log archiving session to a new controller, which knows it under the ID `run`. The session
+   * stops reading log entries, and reports the files that it has uploaded to the new controller.
    */
   gather(run: string, report: (report: LogArchiveReport) => void): void {
     this.run = run;

@@ -76,7 +76,7 @@ export class LogArchiver {
   private lastRestorePoint = '';
   /** Promise chain that processes messages sequentially, in order of arrival. */
   private queue: Promise<void> = Promise.resolve();
-  /** Resolves when the previous log file has been uploaded. */
+  /** Resolves when the previous file of archived log entries has been uploaded. */
   private upload: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: LogArchiverOptions) {
@@ -170,8 +170,9 @@ export class LogArchiver {
   }
 
   /**
-   * Checks the files that a new restore point depends on. Notifies the controller if the base backup is
-   * unusable, and returns false if the previous restore point is missing.
+   * Checks that the files on which a new restore point depends still exist in the backup target. Returns
+   * false if the previous restore point is missing. An unusable base backup is reported to the controller
+   * instead.
    */
   private async checkDependencies(command: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { number, continues, base } = command;
@@ -201,8 +202,8 @@ export class LogArchiver {
   }
 
   /**
-   * Reads the latest restore point. Returns null if it is corrupt or has an unsupported format, in which case
-   * the archive does not continue from it.
+   * Reads the latest restore point from the backup target. Returns null if it is corrupt or has an
+   * unsupported format. The next restore point is then not treated as its continuation.
    */
   private async readLatest(file: RestorePointFile): Promise<LatestRestorePoint | null> {
     try {

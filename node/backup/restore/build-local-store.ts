@@ -44,8 +44,8 @@ const chunkBytes = 1024 * 1024;
 /** Approximate size of a record excluding its content, in bytes. */
 const recordBytes = 200;
 /**
- * Number under which the restored data is installed, as if it were a snapshot from another replica. Real
- * snapshot transfers use much higher numbers, so they always supersede it.
+ * Snapshot number assigned to restored data, which is installed as if it were a snapshot from another
+ * replica. Real snapshot transfers use much higher numbers, so they always supersede it.
  */
 const snapshotNumber = 1;
 
@@ -105,8 +105,9 @@ function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: numb
 }
 
 /**
- * Writes one restored partition to the log and table files, with the same steps as a snapshot received from
- * another replica: stage the rows, reset the log to their position, and install them.
+ * Writes one restored partition to the log and table files. The steps are the same as for a snapshot from
+ * another replica: write the rows to a staging area, reset the log to the snapshot's position, and make the
+ * staged rows current.
  */
 function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: number): void {
   const { partition, seq } = source;

@@ -1,6 +1,6 @@
 /**
- * The worker's side of the child process that reads keys from a backup. The child sends exactly one response
- * per request, so it is never more than one batch ahead of the consumer.
+ * Reads keys from a backup by sending requests to a child process (`key-reader-child.ts`). The child sends
+ * exactly one response per request, so it is never more than one batch ahead of the caller.
  */
 import type { SelectedBackupInfo, KeyReaderTask } from '../../../backup/read/key-source.js';
 import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';

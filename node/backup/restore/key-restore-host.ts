@@ -34,7 +34,7 @@ export interface KeyRestoreSupervisorOptions {
   /** Directory for backup files while they are being read. */
   workDirectory: string;
   report: (controller: string, report: KeyRestoreReport) => void;
-  /** Creates the reader. Defaults to a child process. */
+  /** Creates the object that reads keys from the backup. By default, a child process reads them. */
   startReader?: () => KeyBatchReader;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Loads a backup into a new local store. It runs in a child process, because loading can take much memory and
- * time, and a failure must not affect the worker. The child receives one task and reports its progress.
+ * The "loader" child process, which builds new database files for a worker from a backup. It is a separate
+ * process because loading can take much memory and time, and a failure must not affect the worker. It
+ * receives one task and reports its progress.
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
@@ -53,7 +54,10 @@ export function createHandler(send: Send) {
   };
 }
 
-/** Runs a task and returns its result. `send` receives the progress messages. */
+/**
+ * Selects a backup or loads it, depending on the task, and returns the result. `send` receives progress
+ * reports.
+ */
 async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
   const spec = parseRestoreSpec(task.specJson);
   if (spec === null) throw new BackupSelectionError('The restore request is malformed.', false);

@@ -1,16 +1,15 @@
 /**
- * Manages the subdirectory of the data directory in which a local store is restored from a backup, and swaps
- * that store in for the empty one. The marker files are written atomically.
+ * Manages the staging directory, in which a worker's database files are rebuilt from a backup before they
+ * replace its empty ones. The marker files are written atomically.
  *
  *   restored/order.json    the restore in progress and its source backup
- *   restored/log.db …      the local store as restored so far
- *   restored/whole.json    its ID, written when it is complete
- *   restored/take          the ring lists it, so the next boot swaps it in
- *   restored-ID/…          a complete local store that a later command superseded
+ *   restored/log.db …      the database files as restored so far
+ *   restored/whole.json    their store ID, written when they are complete
+ *   restored/take          the ring configuration uses these files, so the next start installs them
+ *   restored-ID/…          complete files that a later restore command superseded
  *
- * A local store that was reported as complete may already be in a ring that this worker has not received,
- * while another controller that does not know that ring either commands a new restore. Complete local stores
- * are therefore retained until the worker has a ring.
+ * Complete files are retained until the worker has a ring configuration. One controller may already have
+ * written a configuration that uses them, while another controller, unaware of it, commands a new restore.
  */
 import { writeFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -39,17 +38,20 @@ export class RestoreStagingDirectory {
     this.directory = path.join(dataDir, name);
   }
 
-  /** Returns the restore that was started, or null if there is none that can be resumed. */
+  /** Returns the restore that is recorded in the staging directory, or null if there is none to resume. */
   readStarted(): StartedRestore | null {
     return readJson(this.directory, 'order.json') as StartedRestore | null;
   }
 
-  /** The ID of the restored local store, or '' until it is complete. */
+  /**
+   * The store ID of the database files in the staging directory, or '' if they are not completely restored
+   * yet.
+   */
   get storeId(): string {
     return readStoreId(this.directory);
   }
 
-  /** The IDs of all complete local stores. */
+  /** The store IDs of all completely restored sets of database files, including superseded ones. */
   get completeStoreIds(): string[] {
     return this.listDirectories()
       .map(readStoreId)
@@ -57,8 +59,8 @@ export class RestoreStagingDirectory {
   }
 
   /**
-   * Prepares the staging directory for a restore, unless the same restore is already in progress. The files
-   * of a different, earlier restore are deleted if they are incomplete, and moved aside otherwise.
+   * Prepares the staging directory for a restore. Does nothing if the same restore is already in progress.
+   * Incomplete files of an earlier restore are deleted, and complete ones are moved to another directory.
    */
   begin(started: StartedRestore): void {
     const before = this.readStarted();
@@ -75,8 +77,8 @@ export class RestoreStagingDirectory {
   }
 
   /**
-   * Marks a restored local store to replace the current one when the worker next starts. `storeId` must be
-   * one of `completeStoreIds`.
+   * Marks the restored database files with this store ID, so that they replace the current files at the
+   * worker's next start. `storeId` must be one of `completeStoreIds`.
    */
   markForInstall(storeId: string): void {
     const directory = this.listDirectories().find((one) => readStoreId(one) === storeId);

@@ -23,7 +23,7 @@ export interface RestorerOptions {
   dataDir: string;
   limits: IdempotencyLimits;
   clock: Clock;
-  /** Exits the process, so that the next boot uses the restored local store. */
+  /** Exits the worker process, so that it is restarted and then uses the restored database files. */
   restart: (reason: string) => void;
 }
 
@@ -36,7 +36,7 @@ export class LocalStoreRestorer implements Restorer {
   private readonly staging: RestoreStagingDirectory;
   private state: RestoreState = initialState;
   private child: Child<LoaderTask> | null = null;
-  /** The task that the loader was last started with, as JSON. */
+  /** The task that was last sent to the child process that loads the backup, as JSON. */
   private task = '';
   private specJson = '';
   private retryAt = -Infinity;
@@ -116,9 +116,10 @@ export class LocalStoreRestorer implements Restorer {
   }
 
   /**
-   * Handles a new ring configuration. If it assigns replicas to a restored local store, restarts the worker
-   * to use that store; otherwise deletes all restored stores. `storeId` is the ID of the store currently in
-   * use.
+   * Handles a new ring configuration. If the configuration assigns replicas to restored database files,
+   * restarts the worker to use those files. Otherwise deletes all restored files.
+   *
+   * @param storeId - The ID of the database files that the worker is currently using.
    */
   ringChanged(ring: RingRecord, storeId: string): void {
     const { worker, restart } = this.options;
@@ -136,7 +137,7 @@ export class LocalStoreRestorer implements Restorer {
     if (this.staging.exists) this.staging.deleteAll();
   }
 
-  /** Kills the loader, which must not outlive its worker. */
+  /** Kills the child process that loads the backup, so that it does not outlive the worker. */
   close(): void {
     this.child?.end();
     this.child = null;

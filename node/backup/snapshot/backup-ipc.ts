@@ -25,7 +25,10 @@ export type BackupWriterCommand =
   | { type: 'survey'; command: BackupCommandOf<'survey' | 'prune'> };
 
 export type BackupWriterReport =
-  /** The child is about to read the partition and requests its committed entries. */
+  /**
+   * The child process is about to read a partition's rows, and asks for the log entries committed from now
+   * on.
+   */
   | { type: 'follow'; partition: number }
   /** Acknowledges that `bytes` of entries have been processed. */
   | { type: 'taken'; bytes: number }

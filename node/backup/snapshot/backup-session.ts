@@ -32,7 +32,10 @@ export class BackupSession {
   private readId = 0;
   private readonly committedFeed: CommittedFeed;
   private pendingFinish: BackupCommandOf<'finish'> | null = null;
-  /** The report that the child still has to send for a `publish`, `survey` or `prune` command. */
+  /**
+   * Type of the report that the child process still owes for a `publish`, `survey` or `prune` command, or
+   * null if it owes none.
+   */
   private awaited: 'published' | 'surveyed' | null = null;
   private isEnded = false;
 
@@ -160,8 +163,9 @@ export class BackupSession {
   }
 
   /**
-   * Forwards the controller's pending `finish` command to the child process, once all log entries up to the
-   * command's positions have been sent.
+   * Forwards the controller's `finish` command, which specifies the log positions at which the backup ends,
+   * to the child process. Does nothing until all log entries up to those positions have been sent to the
+   * child.
    */
   private finish(): void {
     const { pendingFinish } = this;

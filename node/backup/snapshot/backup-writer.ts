@@ -1,7 +1,7 @@
 /**
- * Writes one worker's files of a full backup, in a child process. It writes the rows one partition at a time,
- * and concurrently writes newly committed entries to tail files. Only one file of each kind is filled in
- * memory at a time.
+ * Writes one worker's files of a full backup, in a child process. It copies the rows one partition at a time.
+ * Log entries that are committed meanwhile are written to separate "tail" files. Only one file of each kind
+ * is filled in memory at a time.
  */
 import path from 'node:path';
 import { sanitizeReason, type BackupReport } from '../../../core/backup/backup-message.js';
@@ -31,7 +31,10 @@ export interface BackupWriterOptions {
    * same file.
    */
   attempt: string;
-  /** Size at which a file is closed and the next one is started. Defaults to `targetFileBytes`. */
+  /**
+   * Size at which a backup file is closed and the next one is started, in bytes. Defaults to
+   * `targetFileBytes`.
+   */
   fileBytes?: number;
   send: (message: BackupWriterReport) => void;
 }

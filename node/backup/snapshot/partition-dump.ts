@@ -2,8 +2,9 @@
  * Copies one partition from the table of a running worker into backup files.
  *
  * Each file uses its own read transaction, because a longer one would prevent the table's WAL from being
- * reset. Files of one partition can therefore reflect different positions. The tail contains every entry
- * committed since the first of them, and resolves the differences.
+ * reset. The files of one partition can therefore reflect different log positions. The backup also contains
+ * every log entry committed since the first file was read, and replaying those entries resolves the
+ * differences.
  *
  * Rows are read in key order, so each file covers a contiguous key range, even if rows are deleted or
  * replaced by a snapshot transfer between two transactions.
@@ -40,7 +41,10 @@ const lengthsSql = `SELECT length(key) + length(value) FROM main.rows
 const copySql = `INSERT INTO rows (${columns}) SELECT ${columns} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
-/** Selects one block of idempotency records at a time, because they include transaction results. */
+/**
+ * SQL that selects the next block of idempotency records. Blocks are read one at a time, because the
+ * transaction results in them can make them large.
+ */
 const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 

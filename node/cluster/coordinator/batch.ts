@@ -11,7 +11,10 @@ export interface BatchItemExecutor<Item> {
   keyOf(item: Item): string;
   /** Returns the item's weight against the concurrency limit, `thresholds.batchWritesInFlight`. */
   weightOf(item: Item): number;
-  /** Runs an item and calls `onItemDone` once, possibly before returning. */
+  /**
+   * Starts the operation for one item of the batch. It must call `onItemDone` exactly once, and may do so
+   * synchronously.
+   */
   run(item: Item, index: number, onItemDone: () => void): void;
   /** Called once, after all items were performed. */
   done(): void;

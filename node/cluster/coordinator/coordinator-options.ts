@@ -36,7 +36,10 @@ export interface CoordinatorOptions {
   maxRequestBytes?: number;
 }
 
-/** Request counters. `inFlight` is a gauge; the others are totals since startup. */
+/**
+ * Request statistics of the coordinator. `inFlight` is the current number; the others are totals since
+ * startup.
+ */
 export interface CoordinatorCounts {
   inFlight: number;
   forwarded: number;

@@ -63,7 +63,7 @@ export class Coordinator {
   private readonly requests = new InFlightRequests();
   private readonly retryQueue: RetryQueue;
   private readonly outbound: OutboundForwards;
-  /** Requests that other workers forwarded to this one. */
+  /** Serves the requests that other workers forward to this worker. */
   private readonly inbound: InboundForwards;
   private readonly largeWrites: LargeWriteLimiter;
   private readonly stallDetector: StallDetector;
@@ -163,7 +163,9 @@ export class Coordinator {
     }
   }
 
-  /** Processes deadlines and retries. */
+  /**
+   * Fails the requests whose deadline has passed, and starts the retries that are due. Call it periodically.
+   */
   tick(): void {
     const now = this.options.clock.now();
     this.stallDetector.tick(now);

@@ -109,8 +109,8 @@ export class Gateway implements KvBackend {
   }
 
   /**
-   * Appends a log entry with the current time to each partition that has TTLs. Called before a backup fixes
-   * its log positions, so that restored keys have accurate remaining TTLs.
+   * Appends a log entry with the current time to each partition that has keys with a TTL. Called just before
+   * a backup chooses the log positions at which it ends, so that restored keys have accurate remaining TTLs.
    */
   checkpointClocks(): void {
     this.expiry.clockCheckpoints.writeAll();

@@ -1,12 +1,14 @@
 /**
- * Serves the requests that other workers forward to this one. Each is submitted to the local replica once and
- * is never forwarded again, so a request takes at most one hop even if the two workers have different rings.
+ * Serves the requests that other workers forward to this worker. Each request is submitted to the local
+ * replica once and is never forwarded again. It therefore takes at most one hop, even if the two workers have
+ * different ring configurations.
  *
  * A duplicated message must not be written twice. Connections deliver in order and a sender's request IDs
- * increase, so an ID that is not above the highest one seen on the connection is a duplicate. The highest ID
- * is tracked per boot of the sender. Another boot's IDs are far away in either direction, because its clock
- * may have been set back, and a delayed message from the previous boot must not make new IDs look like
- * duplicates.
+ * increase, so an ID that is not above the highest one seen on the connection is a duplicate.
+ *
+ * The highest ID is tracked separately for each start of the sending process, so that a delayed message from
+ * before a restart does not make new IDs look like duplicates. IDs from different starts are far apart. The
+ * newer ones may be lower, because the sender's clock may have been set back.
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { keyBytesUpperBound, largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
@@ -26,9 +28,9 @@ import {
 import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /**
- * Difference between two request IDs at which they are assumed to come from different starts of the sending
- * process. A process's first ID is the wall-clock time in milliseconds times 1,000, so this corresponds to
- * one second.
+ * Minimum difference between two request IDs that are assumed to come from different starts of the sending
+ * process. A process's first ID is the wall-clock time in milliseconds times 1,000, so this value corresponds
+ * to one second.
  */
 const minBootDistance = 1_000_000;
 const maxTrackedBoots = 4;

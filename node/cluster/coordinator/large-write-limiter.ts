@@ -15,7 +15,10 @@ import { notApplied } from '../../../core/replication/primary/admission.js';
  * fewer large writes are admitted concurrently.
  */
 const targetShare = 1 / 20;
-/** Minimum and maximum fraction of the request deadline that is reserved for the commit of a queued write. */
+/**
+ * Time that a queued large write must have left before its deadline to be admitted, as a fraction of the
+ * request timeout. It varies between these bounds with the recent commit latency.
+ */
 const commitShare = { min: 1 / 2, max: 9 / 10 };
 /** Safety factor applied to the latest commit latency, because the next commit may be slower. */
 const commitSlack = 1.5;
@@ -26,7 +29,9 @@ const estimateTtlMs = 10_000;
  * concurrency limit. Otherwise a partition without a quorum would block the writes of other partitions.
  */
 const stuckShare = 1 / 4;
-/** Fraction of the in-flight byte limit that large values may use. The rest is reserved for small ones. */
+/**
+ * Fraction of the limit on bytes in flight that large values may use. The rest is reserved for small values.
+ */
 const bytesShare = 3 / 4;
 
 interface LargeWrite {
@@ -87,14 +92,17 @@ export class LargeWriteLimiter {
   }
 
   /**
-   * Returns whether a large write has too little time left before its deadline for any worker to admit it
-   * from its queue.
+   * Returns whether a large write is so close to its deadline that any primary would reject it instead of
+   * admitting it from the queue of waiting large writes.
    */
   isTooLate(timeLeftMs: number): boolean {
     return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.min;
   }
 
-  /** Returns the time that a queued write must have left to be admitted, in milliseconds. */
+  /**
+   * Returns the time that a queued large write must have left before its deadline to be admitted, in
+   * milliseconds.
+   */
   private commitMs(now: number): number {
     return Math.max(this.options.limits.requestDeadlineMs * commitShare.min, this.slowCommitMs(now));
   }

@@ -59,8 +59,8 @@ export class OutboundForwards {
   }
 
   /**
-   * Matches a response to an earlier attempt of a read that has since been resent. Returns that read and
-   * stops tracking the attempt, or returns null if none matches.
+   * Looks up a late response among the reads that have since been sent again. Returns the read that it
+   * responds to, or null if there is none. A second response with the same ID is not matched.
    */
   takeSuperseded(from: WorkerId, id: number): ReadRequest | null {
     return this.superseded.take(id - this.firstId, from);

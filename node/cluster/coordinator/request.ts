@@ -44,8 +44,8 @@ export interface WriteRequest extends RequestState {
   operation: WriteOperation;
   done: WriteCallback;
   /**
-   * True once an attempt has ended with an unknown outcome. The write can then never be reported as not
-   * applied.
+   * Whether this write was sent to a replica before and its outcome is unknown. If so, it must never be
+   * reported as not applied.
    */
   mayBeApplied: boolean;
 }
@@ -54,7 +54,9 @@ export interface ReadRequest extends RequestState {
   kind: 'read';
   operation: ReadOperation;
   done: ReadCallback;
-  /** Request numbers of this read's earlier attempts that were resent before a response arrived. */
+  /**
+   * Numbers of the earlier messages that forwarded this read and got no response before it was sent again.
+   */
   supersededAttempts: readonly number[];
 }
 

@@ -21,8 +21,8 @@ export class RetryQueue {
   constructor(private readonly options: CoordinatorOptions) {}
 
   /**
-   * Pauses a request until its backoff elapses, a peer connects, or the ring reaches `ringVersion` (if that
-   * is newer than this worker's).
+   * Queues a request for a retry, which happens when its backoff elapses or a peer connects. If `ringVersion`
+   * is newer than this worker's ring configuration, the arrival of that version also triggers the retry.
    */
   pause(request: Request, reason: NotAppliedReason, detail: string, ringVersion = 0): void {
     const { clock, local } = this.options;

@@ -27,8 +27,9 @@ export function routeToPrimary(peers: KnownPeers, partition: number, record: Par
 }
 
 /**
- * Returns the route to a reachable voter, preferring this worker, then the primary. `attempt` counts from 0
- * and rotates through the voters, so that one lagging voter cannot block the request.
+ * Returns the route to a reachable voting replica, preferring this worker and then the primary. `attempt` is
+ * the number of earlier tries. Each retry selects the next replica, so that one lagging replica cannot block
+ * the request.
  */
 export function routeToVoter(
   peers: KnownPeers,

@@ -71,12 +71,15 @@ export class CascadeDeleter {
     private readonly clock: Clock,
   ) {}
 
-  /** Discards the cached knowledge that a partition has no dependent keys. */
+  /** Removes a partition from the cache of partitions that are known to have no dependent keys. */
   invalidate(partition: number): void {
     this.withoutDependents.delete(partition);
   }
 
-  /** Checks whether a partition has any dependent keys. Called once after this worker becomes primary. */
+  /**
+   * Checks whether a partition has any dependent keys (keys that are deleted together with their owner key),
+   * and caches a negative result. Called once after this worker becomes the partition's primary.
+   */
   checkForDependents(partition: number, epoch: number): void {
     if (this.inFlight.has(partition)) return;
     const seen = this.dependentWrites;
@@ -153,11 +156,11 @@ export class CascadeDeleter {
   }
 
   /**
-   * Submits the deletion of one batch of dependent keys, immediately followed by the client's request. The
-   * batch is guarded by the request's own conditions, and no other write can come between the two. Dependent
-   * keys are thus not deleted for a request whose conditions fail.
+   * Submits a transaction that deletes one batch of dependent keys, immediately followed by the client's
+   * request to delete their owner key. The transaction includes the request's conditions, and no other write
+   * can come between the two. A request whose conditions fail therefore deletes no dependent keys.
    *
-   * @param onBatch - Called if the request must be retried. Otherwise its outcome is reported to the client.
+   * @param onBatch - Called if the request was not applied. Any other outcome is reported to the client.
    */
   private submitWithRequest(cascade: Cascade, batch: Batch, onBatch: BatchCallback): void {
     const { partition, epoch, operation } = cascade;
@@ -250,8 +253,8 @@ function addsDependents(operation: WriteOperation): boolean {
 }
 
 /**
- * Adds the deletion of an owner's dependents to an atomic batch. The batch's conditions fail, causing a
- * retry, if the owner has changed or has gained dependents.
+ * Adds operations that delete the dependent keys of one owner key to a transaction. It also adds conditions
+ * that make the transaction fail, and be retried, if the owner key has changed or has gained dependent keys.
  */
 function addDependentDeletes(
   { conditions, operations }: Batch,

@@ -37,7 +37,7 @@ export class ClockCheckpoints {
     this.nextAt = clock.now() + intervalMs;
   }
 
-  /** Starts or stops checkpointing a partition. */
+  /** Starts or stops periodically writing the current time to a partition's log. */
   setEnabled(partition: number, isEnabled: boolean): void {
     if (isEnabled) this.partitions.add(partition);
     else this.partitions.delete(partition);

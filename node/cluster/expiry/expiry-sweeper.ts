@@ -56,7 +56,10 @@ export class ExpirySweeper {
     });
   }
 
-  /** Updates the set of led partitions, and schedules an initial scan for each one that has a new epoch. */
+  /**
+   * Handles a new ring configuration. Updates the set of partitions whose primary is this worker, and
+   * schedules a scan for expired keys in each of them that has a new replication epoch.
+   */
   ringChanged(): void {
     this.clockCheckpoints.expedite();
     for (const [partition, { epoch, primary }] of this.local.ring()?.partitions.entries() ?? []) {
@@ -74,7 +77,10 @@ export class ExpirySweeper {
     }
   }
 
-  /** Whether no cascading delete is waiting for the next tick. */
+  /**
+   * Whether the sweeper is idle, which is the case unless a deletion of dependent keys is waiting to be
+   * retried.
+   */
   get isIdle(): boolean {
     return this.cascades.isIdle;
   }

@@ -72,7 +72,7 @@ class BackwardScan {
   constructor(
     private readonly local: LocalReplicas,
     private readonly request: HistoryRequest,
-    /** Highest sequence number that has not been scanned yet. */
+    /** Log position at which the backward scan continues: the highest one that has not been scanned yet. */
     private through: number,
     private readonly done: HistoryCallback,
   ) {}
@@ -126,8 +126,8 @@ class BackwardScan {
 }
 
 /**
- * Returns the version of `key` that a log entry wrote, as an array of at most one element. If the entry
- * changed the key several times, only the last change counts.
+ * Returns the version of `key` that a log entry wrote, or an empty array if it wrote none. If the entry
+ * changed the key several times, only the last change is returned.
  */
 function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
   const text = toKeyString(key);

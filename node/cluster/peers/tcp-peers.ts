@@ -1,7 +1,7 @@
 /**
- * Manages the connections to other workers. Each pair has one connection, opened by the worker with the
- * smaller ID. A new connection from the same or a later boot replaces the existing one; one from an earlier
- * boot is rejected.
+ * Manages the connections to other workers. Each pair of workers has one connection, opened by the worker
+ * with the smaller ID. A new connection replaces the existing one, unless it comes from an earlier start of
+ * the peer's process, in which case it is rejected.
  */
 import { largeValueThresholdBytes } from '../../../core/limits.js';
 import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
@@ -25,9 +25,12 @@ interface PeerStream {
 }
 
 /**
- * Send queue sizes and idle time of a connection to another worker. `queuedBytes` is the total, `urgentBytes`
- * its high-priority part, and `bulkBytes` the size of the low-priority large read responses. `idleForMs` is
- * the time since the peer's last message.
+ * Send queue sizes and idle time of a connection to another worker.
+ *
+ * - `queuedBytes`: total size of the queued messages.
+ * - `urgentBytes`: size of the high-priority messages among them.
+ * - `bulkBytes`: size of the large read responses, which have low priority.
+ * - `idleForMs`: time since the peer's last message.
  */
 export interface PeerLoad {
   queuedBytes: number;

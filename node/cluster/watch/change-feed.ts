@@ -50,7 +50,7 @@ export interface ChangeFeedListener {
    * its log.
    */
   gone(partition: number): void;
-  /** Called before a request is sent to a primary. */
+  /** Called just before the change feed sends a long-poll request to a primary. */
   sending?(): void;
 }
 
@@ -68,7 +68,10 @@ type Group = ChangesRequest['partitions'];
 export class ChangeFeed {
   private readonly feeds = new Map<number, PartitionFeed>();
   private lastRequestNumber = 0;
-  /** Defers polling to the end of the event loop iteration, to batch partitions into one request. */
+  /**
+   * Schedules the next long polls for the end of the event loop iteration, so that all partitions with the
+   * same primary share one request.
+   */
   private readonly schedulePoll = coalesce(
     (run) => this.options.defer(run),
     () => this.poll(),

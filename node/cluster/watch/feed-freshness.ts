@@ -32,7 +32,7 @@ interface PartitionState {
    * date.
    */
   confirmedRound: number;
-  /** Latest value of the logical clock `ChangeFeedFreshnessTracker.round` for which an up-to-date check was requested. */
+  /** Value of the logical clock `round` when a check that the partition is up to date was last requested. */
   wantedRound: number;
   /**
    * The pending request for the primary's commit position, or null if there is none. `seq` is that position,
@@ -44,9 +44,9 @@ interface PartitionState {
 
 export class ChangeFeedFreshnessTracker {
   /**
-   * A logical clock that advances whenever requests are sent to primaries. Once a partition is confirmed for
-   * round `r`, its watchers have received every write that was acknowledged before the clock advanced beyond
-   * `r`.
+   * A logical clock that advances whenever requests are sent to primaries. It orders freshness checks
+   * relative to writes. If a partition is verified as up to date for the clock value `r`, its watchers have
+   * received every write that was acknowledged while the clock was at most `r`.
    */
   round = 1;
   private readonly states = new Map<number, PartitionState>();

@@ -31,8 +31,8 @@ export interface SharedChangeFeed {
    */
   readonly round: number;
   /**
-   * Returns whether, for these partitions, the change feed has delivered every write that was acknowledged
-   * before the logical clock advanced beyond `round`.
+   * Returns whether the change feed is verified to be up to date for these partitions. That means that it has
+   * delivered every write that was acknowledged while the logical clock was at most `round`.
    */
   isConfirmed(partitions: readonly number[], round: number): boolean;
   /**
@@ -41,8 +41,8 @@ export interface SharedChangeFeed {
    */
   requestConfirmation(subscription: Subscription): void;
   /**
-   * Returns the partition in which changes are still queued for a subscription, and the position that
-   * precedes them. Returns null if the subscription has received all changes up to the shared positions.
+   * Returns the partition whose latest changes are still queued for a subscription, with the log position
+   * just before those changes. Returns null if nothing is queued for the subscription.
    */
   undelivered(subscription: Subscription): { partition: number; from: Version } | null;
   /** Discards the changes that are queued for a subscription. */
@@ -98,7 +98,10 @@ export class Subscription implements Watch {
     return !this.behind.has(partition) && !this.isFinished;
   }
 
-  /** Receives changes from the shared feed for a partition that this subscription follows. */
+  /**
+   * Passes changes from the worker's shared change feed to the client. Called only for partitions in which
+   * this watch has caught up with that feed.
+   */
   deliver(partition: number, changes: readonly Change[]): void {
     // These changes were committed before the watch started.
     if (!this.hasStarted && this.request.since === null) return;
@@ -118,7 +121,10 @@ export class Subscription implements Watch {
     return fresh;
   }
 
-  /** Called when the shared feed obtains its initial position in a partition. */
+  /**
+   * Called when the worker's shared change feed has learned the log position at which it starts in a
+   * partition.
+   */
   feedStarted(partition: number): void {
     if (this.isPaused || !this.behind.has(partition)) return;
     this.tryToFollow(partition);
@@ -134,8 +140,8 @@ export class Subscription implements Watch {
   }
 
   /**
-   * Returns the positions from which a client can resume: the sink has received every matching change up to
-   * them. Every cursor is derived from these positions.
+   * Returns the log position in each partition from which the client can resume this watch. The client has
+   * been sent every matching change up to these positions. Every cursor is derived from them.
    */
   positions(): PartitionLogPositions {
     const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
@@ -226,8 +232,8 @@ export class Subscription implements Watch {
   }
 
   /**
-   * Notifies the client that the watch is live, once it has caught up with the shared change feed and that
-   * feed has been verified to be up to date.
+   * Notifies the client that this watch has caught up and now receives changes as they commit. Does nothing
+   * while the watch is behind the shared change feed, or until that feed has been verified to be up to date.
    */
   notifyIfLive(): void {
     if (this.isLive || this.behind.size > 0 || this.isFinished) return;

@@ -15,7 +15,9 @@ import type { WatchRequest, WatchSink } from '../../ports.js';
 import { WatchIndex } from './watch-index.js';
 import { coalesce } from '../event-loop-budget.js';
 
-/** Number of value bytes that cost as much to send as the fixed overhead of one delivery. */
+/**
+ * Size of a value that costs as much to send to a watcher as the fixed overhead of one delivery, in bytes.
+ */
 const bytesPerCostUnit = 16 * 1024;
 /** Approximate memory overhead of each batch of changes that is queued for delivery, in bytes. */
 const partOverheadBytes = 1024;
@@ -50,7 +52,7 @@ export class WatchHub implements SharedChangeFeed {
   private readonly feed: ChangeFeed;
   private readonly freshness: ChangeFeedFreshnessTracker;
   /**
-   * Subscriptions that are waiting for verification that the change feed is up to date for their partitions.
+   * Subscriptions that are waiting for the primaries to confirm that the change feed has missed no writes.
    */
   private readonly unconfirmed = new Set<Subscription>();
   private readonly index = new WatchIndex<Subscription>();
@@ -58,12 +60,14 @@ export class WatchHub implements SharedChangeFeed {
   /** Number of watchers of each partition. */
   private readonly watchers = new Map<number, number>();
   /**
-   * For each partition that has no watchers but whose change feed is still running, the time at which the
-   * last watcher left.
+   * When the last watcher of a partition left. Contains only partitions whose change feed is still running.
    */
   private readonly unwatched = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
-  /** Cached result of the last {@link positionsOf} call. Null after any position changes. */
+  /**
+   * Cached result of the last {@link positionsOf} call. Reset to null when any partition's log position
+   * changes.
+   */
   private cachedPositions: { partitions: readonly number[]; positions: PartitionLogPositions } | null = null;
   private parts: Part[] = [];
   private queuedBytes = 0;
@@ -248,7 +252,10 @@ export class WatchHub implements SharedChangeFeed {
     this.scheduleDelivery();
   }
 
-  /** Delivers to pending subscriptions until `budget` is used up, and returns the remaining budget. */
+  /**
+   * Sends one batch of changes to the subscriptions that have not received it yet. Stops early when the work
+   * exceeds `budget` (see `costOf`), and returns the remaining budget.
+   */
   private deliver({ partition, through, pending }: Delivery, budget: number): number {
     let left = budget;
     for (const [subscription, changes] of pending) {

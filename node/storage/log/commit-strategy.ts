@@ -68,7 +68,10 @@ export class CommitStrategy {
     return this.isFast && !isLarge(batch);
   }
 
-  /** Records the duration of a commit on either thread. `now` is monotonic time, in milliseconds. */
+  /**
+   * Records that a commit took `ms` milliseconds, on the main thread or the writer thread. `now` is the
+   * monotonic time in milliseconds.
+   */
   recordCommit(ms: number, now: number, batch: BatchSize): void {
     if (isLarge(batch) && ms < largeBatchSampleMs) return;
     if (ms >= stallMs)

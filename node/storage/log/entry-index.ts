@@ -105,7 +105,10 @@ export class EntryIndex {
     return found;
   }
 
-  /** Removes all positions after `seq`, and returns their records in order. */
+  /**
+   * Removes all log positions after `seq` from the index, and returns the storage record number of each
+   * removed entry, in log order.
+   */
   truncateAfter(seq: number): number[] {
     const removed: number[] = [];
     while (this.last > seq) {

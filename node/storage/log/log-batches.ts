@@ -7,8 +7,8 @@ import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-
 export interface LogBatch {
   commands: LogCommand[];
   /**
-   * The callers whose commands are in this batch, in submission order. Each callback receives the results of
-   * its `count` commands.
+   * The callers whose commands are in this batch, in submission order. `count` is the number of commands that
+   * a caller submitted, and `done` receives their results.
    */
   submitted: { count: number; done: (results: LogResult[]) => void }[];
   bytes: number;

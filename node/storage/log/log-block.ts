@@ -26,7 +26,7 @@ export const blockHeaderBytes = 20;
 export const entryDescriptorBytes = 21;
 export const blockFormat = 1;
 const checksumOffset = 16;
-/** Space in a block for entries and their items. */
+/** Number of bytes in a block that are available for log entries and their descriptors. */
 const payloadBytes = blockBytes - blockHeaderBytes;
 /** Maximum number of buffers pooled for later transactions. */
 const maxSpareBuffers = 64;
@@ -49,7 +49,7 @@ export interface BlockHeader {
   piece: number;
   pieces: number;
   items: number;
-  /** Number of entry bytes in this block. */
+  /** Total size of the log entry data in this block, in bytes. */
   bytes: number;
 }
 
@@ -113,7 +113,10 @@ function writeItem(block: Uint8Array, index: number, partition: number, entry: E
  */
 export class BlockBuilder {
   private block: Uint8Array = new Uint8Array(blockBytes);
-  /** Blocks that were filled during the current transaction. Their buffers are reused once it has ended. */
+  /**
+   * Blocks that were filled during the current transaction. Their buffers are reused after the transaction
+   * ends.
+   */
   private readonly full: Uint8Array[] = [];
   private readonly spare: Uint8Array[] = [];
   private items = 0;
@@ -182,7 +185,10 @@ export class MultiBlockRecordBuilder {
     return this.entries.length;
   }
 
-  /** Returns whether the entry fits into the record. The first entry always fits, whatever its size. */
+  /**
+   * Returns whether a log entry fits into the multi-block record that is being built. The record's first
+   * entry always fits, whatever its size.
+   */
   fits({ bytes }: Entry): boolean {
     const items = this.entries.length + 1;
     if (items === 1) return true;
@@ -223,8 +229,8 @@ export class MultiBlockRecordBuilder {
 }
 
 /**
- * Copies log entries into consecutive blocks. The first block receives the descriptors of all entries, so it
- * has room for only `first` bytes of entry data.
+ * Copies log entries into consecutive blocks. The first block also stores the descriptors of all entries.
+ * `first` is the number of bytes that this leaves in that block for entry data.
  */
 function copyEntries(entries: readonly PartitionEntry[], blocks: readonly Uint8Array[], first: number): void {
   let piece = 0;

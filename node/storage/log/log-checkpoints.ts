@@ -7,7 +7,9 @@
 const frameBytes = 4_096 + 24;
 /** Estimated WAL growth per commit besides blocks, for occasional pages of the small tables. */
 const commitOverheadBytes = frameBytes;
-/** Multiple of its target size to which the WAL may grow while the reader thread is behind. */
+/**
+ * Maximum size of the WAL while a background checkpoint lags behind, as a multiple of the WAL's target size.
+ */
 const maxWalFactor = 8;
 /** Number of consecutive incomplete checkpoints that indicates a long-running reader. */
 const blockedThreshold = 8;
@@ -16,7 +18,7 @@ export class LogCheckpoints {
   /** Estimated growth of the WAL since it was last reset. */
   private walBytes = 0;
   private isRunning = false;
-  /** Whether the checkpoint must be finished before the next commit. */
+  /** Whether the writer thread must checkpoint the rest of the WAL before the next commit can start. */
   mustFinish = false;
   /** Number of incomplete checkpoints since the WAL was last reset. */
   private incompleteCount = 0;

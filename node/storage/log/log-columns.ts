@@ -106,7 +106,12 @@ export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): 
   return [id, storeId, bootCount, runId, checksumOfFields([id, storeId, bootCount, runId])];
 }
 
-/** Verifies and decodes a peer's boot row. `name` is the file name for errors. @throws DataLossError */
+/**
+ * Verifies and decodes a row that records the latest known process start of another worker.
+ *
+ * @param name - The file name for the error message.
+ * @throws DataLossError if the row is corrupt.
+ */
 export function decodePeerBootRow(
   [id, storeId, bootCount, runId, storedChecksum]: PeerColumns,
   name: string,

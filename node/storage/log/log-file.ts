@@ -197,7 +197,11 @@ export class LogFile {
     }
   }
 
-  /** Keeps the staged changes if they were written, and otherwise rolls them back. Returns true if kept. */
+  /**
+   * Completes the transaction that {@link stage} started, given the outcome of writing its rows. Keeps the
+   * in-memory changes if the rows were written, and otherwise rolls them back. Returns whether they were
+   * kept.
+   */
   settle(outcome: 'done' | 'full' | 'locked'): boolean {
     assert(this.staged, 'settle() requires a staged transaction');
     this.staged = false;
@@ -226,7 +230,7 @@ export class LogFile {
     });
   }
 
-  /** Records a clean shutdown. This must be the last write of a boot. */
+  /** Records a clean shutdown in the log file. The process must not write to the file afterwards. */
   recordCleanShutdown(): void {
     this.change((state) => state.changeStore({ endedCleanly: true }));
   }
@@ -281,7 +285,10 @@ export class LogFile {
   }
 
   /**
-   * Returns the state that a worker starts from. `applied` returns each partition's position in the table.
+   * Returns the recovered state of the log file and of all replicas, from which the worker starts.
+   *
+   * @param applied - Returns the last log position of a partition that has been applied to the table file.
+   * @param appliedLogTime - Returns the timestamp of the log entry at that position.
    */
   recovered(
     applied: (partition: number) => number,

@@ -11,11 +11,14 @@ import { DataLossError, ForeignStoreError } from '../storage-error.js';
 export interface LocalStoreOwnerRow {
   /** ID of the worker that owns the local store, or '' if no worker has started on it yet. */
   worker: string;
-  /** ID of the deployment whose controller last confirmed the store, or '' if none has. */
+  /**
+   * ID of the installation (deployment) whose controller last confirmed that these database files belong to
+   * it, or '' if no controller has done so.
+   */
   deploymentId: string;
   /**
-   * Number of transactions that changed a replica's promised or synced epoch. It contributes to the counter
-   * that reveals a stale copy of the log file.
+   * Number of transactions that changed a replica's promised or synced replication epoch. It is part of
+   * `LogState.position`, the counter that reveals a log file that was replaced by an older copy.
    */
   changes: number;
 }
@@ -55,7 +58,11 @@ export class LogIdentity {
     this.pruneBootsStatement.run(boot[0] - maxRecordedBoots);
   }
 
-  /** Returns the owner row. @throws DataLossError if it is corrupt. */
+  /**
+   * Returns the row that records which worker and deployment own the log file.
+   *
+   * @throws DataLossError if the row is corrupt.
+   */
   owner(): LocalStoreOwnerRow {
     const sql = 'SELECT worker, home, changes, checksum FROM owner';
     const found = this.database.prepare<[], OwnerColumns>(sql).raw().get();
@@ -67,7 +74,7 @@ export class LogIdentity {
     return { worker, deploymentId, changes };
   }
 
-  /** Returns the recorded boots, oldest first. Corrupt rows are omitted. */
+  /** Returns the recorded starts of the worker process, oldest first. Corrupt rows are omitted. */
   boots(): BootRecord[] {
     const rows = this.database.prepare<[], BootColumns>('SELECT * FROM runs ORDER BY boot_count').raw().all();
     return rows

@@ -14,7 +14,7 @@ export interface LogThreadData {
 /** A request to the writer thread. Only one may be outstanding at a time. */
 export type LogWriterRequest =
   | { type: 'commit'; rows: LogRows }
-  /** Completes the reader thread's checkpoint, with no concurrent commit. */
+  /** Checkpoints the WAL frames that the reader thread's checkpoint left over, while no commit is running. */
   | { type: 'finishCheckpoint' };
 
 export type LogWriterReply =

@@ -18,7 +18,7 @@ interface LoadedRecord {
   location: RecordLocation;
   header: BlockHeader;
   items: LogEntryDescriptor[];
-  /** The blocks read so far, by piece index. */
+  /** The blocks of this record that have been read so far, by their index within the record. */
   blocks: Map<number, Uint8Array>;
 }
 
@@ -55,7 +55,10 @@ export class LogRecordReader {
     return entries;
   }
 
-  /** Reads a record's first block. Returns null if it has been overwritten in the meantime. */
+  /**
+   * Reads the first block of a record (a group of log entries). Returns null if the block has been reused for
+   * another record since `location` was looked up.
+   */
   private find(location: RecordLocation): LoadedRecord | null {
     const found = this.block(location, 0);
     if (found === null) return null;
@@ -75,7 +78,8 @@ export class LogRecordReader {
   }
 
   /**
-   * Returns a copy of an entry's bytes, since a view would retain entire blocks, or null if a piece is gone.
+   * Returns a copy of a log entry's bytes, or null if one of its blocks has been reused. The bytes are copied
+   * because a view would keep entire blocks in memory.
    */
   private copyEntryBytes(
     { location, header, blocks }: LoadedRecord,

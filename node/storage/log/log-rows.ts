@@ -20,7 +20,7 @@ export interface LogBlockWrite {
 export interface LogRows {
   /** The highest data format required by the entries or the ring in this transaction. */
   dataFormat: number;
-  /** Blocks in write order. A slot may occur more than once. */
+  /** The log blocks to write, in order. The same row of the `log` table may be written more than once. */
   slots: LogBlockWrite[];
   /** Partitions whose replica rows are deleted, before `replicas` is written. */
   deletedPartitions: number[];
@@ -28,7 +28,7 @@ export interface LogRows {
   peerBoots: PeerColumns[];
   store: StoreColumns | null;
   owner: OwnerColumns | null;
-  /** The boot to record, if the worker is starting. */
+  /** The row that records this start of the worker process. Null except in the transaction at startup. */
   boot: BootColumns | null;
 }
 

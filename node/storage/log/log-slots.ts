@@ -14,7 +14,7 @@ import type { Entry } from '../../../core/protocol/wire/entry.js';
 import { BlockBuilder, markEntriesTruncated, isLargeEntry, MultiBlockRecordBuilder } from './log-block.js';
 import type { LogBlockWrite } from './log-rows.js';
 
-/** Exclusive upper bound of the number of entries in a record. */
+/** Exclusive upper bound on the number of log entries in one record (a group of entries stored together). */
 const itemsBound = 256;
 
 /** Sentinel row number for a block that is missing from the log file. Real rows are numbered from 1. */
@@ -23,7 +23,7 @@ export const missingSlot = 0;
 interface LogRecord {
   /** Row numbers, in the `log` table, of the blocks that make up this record, in order. */
   slots: number[];
-  /** Number of live entries. */
+  /** Number of entries in this record that have not been compacted or truncated. */
   live: number;
 }
 
@@ -35,10 +35,13 @@ export interface RecordLocation {
 
 /** Reads and writes the fixed-size blocks of the log file by row number (`slot`). */
 export interface LogBlockStore {
-  /** Returns a slot's block, including changes made by the current transaction. */
+  /**
+   * Returns the block in row `slot` of the `log` table, including changes made by the current transaction.
+   */
   block(slot: number): Uint8Array | undefined;
   /**
-   * Writes a block with the current transaction. The block must not change until the transaction has ended.
+   * Adds a block to the rows that the current transaction writes. The block's bytes must not change until the
+   * transaction has ended.
    */
   save(row: LogBlockWrite): void;
 }
@@ -53,7 +56,7 @@ interface OpenBlock {
   slot: number;
   /** Whether entries were added since the block was last written. */
   isChanged: boolean;
-  /** Whether the block existed before the current transaction. */
+  /** Whether this partly filled block was started by an earlier transaction. */
   isPreexisting: boolean;
 }
 
@@ -64,7 +67,7 @@ export class LogBlockAllocator {
   private nextRecord = 1;
   private writtenBlocks = 0;
   private open: OpenBlock | null = null;
-  /** Builder of the open block. */
+  /** Builder of the partly filled block to which small log entries are added. */
   private readonly builder = new BlockBuilder();
   /**
    * The multi-block record that the current transaction is filling with large entries, or null. While there
@@ -72,7 +75,10 @@ export class LogBlockAllocator {
    */
   private multiBlock: { number: number; record: LogRecord } | null = null;
   private readonly multiBlockBuilder = new MultiBlockRecordBuilder();
-  /** Undo state of the current transaction: the records it started and the free slots it took. */
+  /**
+   * The record numbers that the current transaction allocated. This and the next three fields are used to
+   * undo the transaction's allocations on rollback.
+   */
   private readonly startedRecords: number[] = [];
   private readonly takenSlots: number[] = [];
   private slotCountBefore = 0;
@@ -83,7 +89,10 @@ export class LogBlockAllocator {
 
   constructor(private readonly store: LogBlockStore) {}
 
-  /** Registers a record found in the file, with its number of live entries. Call it only while opening. */
+  /**
+   * Registers a record (a group of log entries) that was found while loading the file. `slots` are the rows
+   * that store its blocks, and `live` is the number of its entries that are still needed.
+   */
   registerRecord(record: number, slots: number[], live: number): void {
     if (live > 0) this.records.set(record, { slots, live });
     else this.reclaim(slots);
@@ -96,12 +105,15 @@ export class LogBlockAllocator {
     for (const slot of slots) if (slot !== missingSlot) this.free.push(slot);
   }
 
-  /** Registers a record number that is or was in use. Call it only while opening. */
+  /** Ensures that new records get numbers above `record`. Call it only while loading the file. */
   registerNumber(record: number): void {
     this.nextRecord = Math.max(this.nextRecord, record + 1);
   }
 
-  /** Registers the first block of a record in the file, whether live or not. Call it only while opening. */
+  /**
+   * Tracks the newest record in the file, from which {@link position} is derived. Call it while loading the
+   * file, for the first block of every record, even if its entries are no longer needed.
+   */
   registerBlock(record: number, items: number): void {
     if (record > this.latest.record) this.latest = this.latestWritten = { record, items };
   }
@@ -136,8 +148,8 @@ export class LogBlockAllocator {
   }
 
   /**
-   * The lowest record number under which a future log entry can be stored. Unless a record is still being
-   * filled, all existing entries have lower numbers.
+   * The lowest record number that a future log entry can get. All existing entries have lower numbers, except
+   * those in a record that is still being filled.
    */
   get next(): number {
     return this.multiBlock?.number ?? this.open?.record ?? this.nextRecord;
@@ -189,7 +201,9 @@ export class LogBlockAllocator {
     }
   }
 
-  /** Closes the open record, so that later entries go into new records. */
+  /**
+   * Finishes the record (group of log entries) that is being filled, so that later entries start a new one.
+   */
   close(): void {
     this.write();
     this.open = null;
@@ -220,7 +234,10 @@ export class LogBlockAllocator {
     return this.slotCount;
   }
 
-  /** Flags the partition's entries after `seq`, which are in `records`, as truncated in the file. */
+  /**
+   * Marks a partition's log entries after position `seq` as truncated in the file. `records` are the numbers
+   * of the records that contain those entries.
+   */
   markTruncated(records: readonly number[], partition: number, seq: number): void {
     this.close();
     for (const record of new Set(records)) {
@@ -249,7 +266,9 @@ export class LogBlockAllocator {
     }
   }
 
-  /** Adds the pending blocks to the transaction. Call it before committing. */
+  /**
+   * Adds the blocks that have unwritten log entries to the current transaction. Call it before committing.
+   */
   write(): void {
     this.finishMultiBlock();
     if (this.open?.isChanged !== true) return;

@@ -1,7 +1,7 @@
 /**
- * In-memory state of the log file: the replicas, the index of their entries, and the store row. A transaction
- * changes this state first and collects the rows to write. Call `commit` once they are written, or `rollBack` if
- * the write failed.
+ * In-memory state of the log file: each replica's metadata and entry index, and the file's own metadata. A
+ * transaction changes this state first and collects the rows to write. Call `commit` once the rows are
+ * written, or `rollBack` if the write failed.
  */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { highestEntryFormat, type Entry } from '../../../core/protocol/wire/entry.js';
@@ -113,9 +113,10 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Loads the state from the file. Returns the highest corrupt position of each partition that has an entry
-   * which is out of sequence or rejected by `isValid`.
+   * Loads the in-memory state from the log file. An entry counts as corrupt if it is out of sequence or
+   * `isValid` rejects it.
    *
+   * @returns The highest corrupt log position of each partition that has corrupt entries.
    * @throws DataLossError if lost entries cannot be attributed to a partition.
    */
   load(isValid: RecordValidator | null): Map<number, number> {
@@ -163,7 +164,10 @@ export class LogState implements LogTransaction {
     return records;
   }
 
-  /** Returns the replica whose log contains the entry, or null if the entry is dead. */
+  /**
+   * Returns the replica whose log contains a stored entry, or null if the entry has been truncated or
+   * compacted.
+   */
   private findLiveReplica(
     record: number,
     { partition, isTruncated: isCut, seq }: LogEntryDescriptor,
@@ -205,7 +209,9 @@ export class LogState implements LogTransaction {
     this.slots.registerRecord(record, slots, live);
   }
 
-  /** Returns the records of up to `maxCount` entries of a replica, starting at `fromSeq`. */
+  /**
+   * Returns where up to `maxCount` log entries of a replica are stored in the file, starting at `fromSeq`.
+   */
   locate({ index }: LogReplica, fromSeq: number, maxCount: number): RecordLocation[] {
     return [...new Set(index.lookup(fromSeq, maxCount))].map((record) => this.slots.locate(record));
   }
@@ -305,8 +311,8 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Persists the longest read lease duration seen so far. It writes to the file even if nothing changed,
-   * because the command is also used to test whether the disk accepts writes.
+   * Persists a read lease duration if it is the longest so far. Otherwise rewrites an unchanged row, because
+   * the `lease` log command is also used to test whether the disk accepts writes.
    */
   saveLeaseDuration(leaseMs: number): void {
     if (leaseMs > this.storeRow.leaseMs) this.changeStore({ leaseMs });
@@ -393,8 +399,9 @@ export class LogState implements LogTransaction {
 }
 
 /**
- * Adds a loaded entry to the index. Returns `next` if it is in sequence, `later` if it follows a gap, and
- * `nowhere` if it cannot be indexed. With `contiguous-prefix` disabled, a gap is not treated as corruption.
+ * Adds a log entry that was loaded from the file to the index. Returns `next` if the entry is in sequence,
+ * `later` if it follows a gap, and `nowhere` if it cannot be indexed. A gap is reported as `next` if the
+ * safety rule `contiguous-prefix` is disabled for mutation testing.
  */
 function indexEntry(index: EntryIndex, record: number, seq: number): 'next' | 'later' | 'nowhere' {
   const expected = index.lastSeq + 1;

@@ -21,7 +21,7 @@ type BlockFields = [
   created: 0 | 1,
   digest: number,
   logTime: number,
-  /** Present only for a transaction. */
+  /** The encoded result of the request. Present only if the request was a transaction. */
   result?: string,
 ];
 
@@ -33,8 +33,8 @@ const maxRecordsPerBlock = 1_000;
 const maxResultBytesPerBlock = 1024 * 1024;
 
 /**
- * Returns the hash under which an idempotency record is indexed. Only the ID's scope, the part that
- * `recordIdScope` returns, is hashed.
+ * Returns the hash under which an idempotency record is indexed. Only the part of the record's ID that
+ * `recordIdScope` returns is hashed, because lookups compare only that part.
  */
 export function hashRecordId(recordId: string): number {
   return crc32(recordIdScope(recordId)) | 0;
@@ -128,11 +128,13 @@ export class IdempotencyBlocks {
   }
 
   /**
-   * Evicts entire blocks, oldest first, as long as the latest record of the block is due.
+   * Evicts expired blocks of idempotency records from one copy of a partition (`slot`), oldest first. A block
+   * is evicted only when its newest record has expired.
    *
    * @param count - The current number of records.
-   * @param isDue - Receives that record's log time, and the number of records from it onwards.
-   * @returns The remaining number of records, and the log time of the oldest remaining block.
+   * @param isDue - Returns whether a record has expired, given its timestamp and the number of records that
+   *   are at least as new.
+   * @returns The remaining number of records, and the timestamp of the oldest remaining block.
    */
   prune(
     slot: number,

@@ -11,15 +11,18 @@ import { hashRecordId, parseIdempotencyBlock, type IdempotencyRow } from './idem
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
   slot: number;
-  /** Value of the change counter when the index was last updated. */
+  /** Number of writes to the table file that had been counted when this index was last updated. */
   upToDateAt: number;
-  /** The indexed blocks, in log order. */
+  /** The indexed blocks of idempotency records, in log order. `lastSeq` is a block's last log position. */
   blocks: { lastSeq: number; hashes: Int32Array }[];
-  /** Maps a key's hash to the distinct `lastSeq` values of its blocks. There is almost always just one. */
+  /**
+   * Maps the hash of an idempotency key to the blocks that contain that hash, each identified by its
+   * `lastSeq`. There is almost always just one block.
+   */
   blocksByHash: Map<number, number | number[]>;
 }
 
-/** Number of table changes after which an unused index is evicted. */
+/** Number of writes to the table file after which the index of a partition without lookups is evicted. */
 const maxIdleChanges = 256;
 
 class IdempotencyIndex {
@@ -43,7 +46,7 @@ class IdempotencyIndex {
       .pluck();
   }
 
-  /** Records that the table has been written to. */
+  /** Marks the in-memory indexes as outdated. Call it after each write to the table file. */
   changed(): void {
     this.changes += 1;
     if (this.changes % maxIdleChanges !== 0) return;
@@ -116,7 +119,8 @@ export class IdempotencyReader {
   }
 
   /**
-   * Returns the latest record that has the same scope as `recordId`, or null if there is none.
+   * Returns the latest idempotency record whose ID matches `recordId`, or null if there is none. IDs are
+   * compared by the part that `recordIdScope` returns.
    *
    * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
    *   process exits and another replica takes over.

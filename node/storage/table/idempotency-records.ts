@@ -26,7 +26,10 @@ export function toIdempotencyRow(
 
 export class IdempotencyRecords {
   private readonly blocks: IdempotencyBlocks;
-  /** For each partition, the log time of its oldest block, cached to skip pruning when nothing is due. */
+  /**
+   * For each partition, the timestamp of its oldest block of idempotency records. It is cached so that
+   * eviction can be skipped without a query while nothing has expired.
+   */
   private readonly oldest = new Map<number, number>();
 
   constructor(
@@ -58,7 +61,7 @@ export class IdempotencyRecords {
     if (remaining.count === 0) this.oldest.delete(partition);
   }
 
-  /** Clears the cached state of a partition whose table has been replaced or dropped. */
+  /** Clears the cached eviction state of a partition whose rows have been replaced or dropped. */
   invalidate(partition: number): void {
     this.oldest.delete(partition);
   }
@@ -69,8 +72,8 @@ export class IdempotencyRecords {
   }
 
   /**
-   * Deletes some of the idempotency records of a dropped or replaced copy of a partition (`slot`), and
-   * returns the number of blocks deleted.
+   * Deletes a batch of idempotency records that belong to a dropped or replaced copy of a partition (`slot`).
+   * Returns the number of deleted blocks of records.
    */
   reclaim(slot: number, maxRows: number): number {
     return this.blocks.reclaim(slot, Math.ceil(maxRows / 100));

@@ -245,7 +245,10 @@ export class TableFile {
     return records === null ? 'malformed' : this.stageRecords(partition, chunk, records);
   }
 
-  /** Like `stage`, for records that have already been parsed and verified. */
+  /**
+   * Stores one chunk of an incoming snapshot like {@link stage}, but takes already parsed and verified
+   * records.
+   */
   stageRecords(
     partition: number,
     { number, atSeq, chunk, last }: StagedChunkId,

@@ -20,7 +20,10 @@ export class TableRangeScanner {
   private readonly countStatement;
   private readonly keyStatement;
   private readonly multiPartitionStatements;
-  /** Results of the last multi-partition key scan. Each partition consumes its result once. */
+  /**
+   * Cached results of the last key scan that covered several partitions in one statement. A partition's
+   * result is removed when it is returned.
+   */
   private together: { read: RangeRead; found: Map<number, TableRange> } | null = null;
 
   constructor(database: Database.Database) {

@@ -82,8 +82,8 @@ export function toSnapshotRecord(
 }
 
 /**
- * Returns a snapshot record that carries only the timestamp of the partition's latest log entry. It is
- * encoded as an idempotency record with an empty key.
+ * Returns a snapshot record whose only purpose is to carry the timestamp of the partition's latest log entry.
+ * It is encoded as an idempotency record with an empty idempotency key.
  */
 export function logTimeRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
   const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;

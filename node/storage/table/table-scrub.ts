@@ -42,8 +42,7 @@ SELECT slot, key, epoch FROM rows INDEXED BY sqlite_autoindex_rows_1
 WHERE (slot, key) > (?, ?) ORDER BY slot, key LIMIT ?`;
 
 /**
- * Target time for the background integrity check to scan all rows once, in seconds. The scan rate is derived
- * from it.
+ * Target duration of one complete integrity check of the table, in seconds. The scan rate is derived from it.
  */
 const roundSeconds = 600;
 const minRowsPerSecond = 20;
@@ -64,7 +63,7 @@ export class TableScrub {
   private readonly largestStatement;
   /** Total number of rows scanned, over all rounds. */
   rows = 0;
-  /** Number of completed rounds. */
+  /** Number of completed passes over the entire table. */
   rounds = 0;
   private phase: Phase = 'rows';
   private lastId = 0;
@@ -80,7 +79,8 @@ export class TableScrub {
   }
 
   /**
-   * The default scrub rate. It scales with the table size, so that a small table is not scanned too often.
+   * Default number of rows to check for corruption per second. It scales with the table size, so that a small
+   * table is not scanned too often.
    */
   get rowsPerSecond(): number {
     const rows = this.largestStatement.get() ?? 0;
@@ -88,9 +88,10 @@ export class TableScrub {
   }
 
   /**
-   * Checks the next `maxRows` items, or one second's worth at the default rate if that is null.
+   * Checks the next `maxRows` rows or index entries for corruption. If `maxRows` is null, checks one second's
+   * worth at the default rate.
    *
-   * @returns The partitions with corruption. It includes null if SQLite's own structure is corrupt.
+   * @returns The partitions with corrupt rows. The set contains null if SQLite's own structure is corrupt.
    * @throws StorageError if the file cannot be read.
    */
   step(maxRows: number | null): Set<number | null> {

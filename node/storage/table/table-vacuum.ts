@@ -25,7 +25,9 @@ import { syncPath } from '../../../platform/file-sync.js';
 import { isCorruptionError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
 import { checkpoint } from '../wal.js';
 
-/** Free share of the file above which shrinking starts (`start`), and at which it stops (`stop`). */
+/**
+ * Fraction of the table file that must be free space for shrinking to start, and at which shrinking stops.
+ */
 const freeShare = { start: 1 / 4, stop: 1 / 8 };
 /** Minimum free space that is worth reclaiming. */
 const minFreeBytes = 64 * 1024 * 1024;
@@ -46,11 +48,14 @@ const maxFreeBytes = 8 * 1024 * 1024 * 1024;
  */
 const stepBytes = { normal: 4 * 1024 * 1024, scarce: 512 * 1024 };
 const lowSpaceBytes = 512 * 1024 * 1024;
-/** Required free disk space as a multiple of one step, to cover the WAL, the file and concurrent writes. */
+/**
+ * Free disk space that a vacuum step requires, as a multiple of the bytes that it moves. The margin covers
+ * the WAL, the table file and concurrent writes.
+ */
 const stepsAhead = 4;
 /**
- * Minimum space that must remain available to the table for a vacuum step to run, as a multiple of the disk
- * space reserve.
+ * Space that must remain for the table after a vacuum step, counting free disk space and free pages. It is a
+ * multiple of `DiskCapacity.reserveBytes`, the free space below which new values are rejected.
  */
 const minReserves = 2;
 /** Maximum size of live data for rebuilding the file, which takes a second or two on most disks. */

@@ -1,6 +1,7 @@
 /**
- * The table thread. It owns the only connection that writes the table, and handles requests sequentially.
- * Between requests it does background work: deleting discarded slots, shrinking the file and scrubbing.
+ * The thread that writes the table file. It owns the only writable connection, and handles requests
+ * sequentially. Between requests it deletes the rows of dropped or replaced partitions, shrinks the file, and
+ * checks it for corruption.
  */
 import { statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -41,7 +42,10 @@ class TableWriter {
   private scrubTimer: NodeJS.Timeout;
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
-  /** Whether the table was written to since the WAL was last truncated, and since the last housekeeping. */
+  /**
+   * Whether the table file has been written to since its WAL was last truncated (`sinceTruncation`), and
+   * since the periodic background work last ran (`sinceHousekeeping`).
+   */
   private written = { sinceTruncation: false, sinceHousekeeping: false };
   private readonly stats: StorageStats;
 

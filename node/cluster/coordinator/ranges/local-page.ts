@@ -69,8 +69,8 @@ export class LocalPageReader {
   }
 
   /**
-   * Reads the first rows of every partition, starting at index `from`. All partitions use the same query, so
-   * that the table can execute them as one batch.
+   * Reads the first rows of each partition, starting with the partition at index `from` of `scans`. All
+   * partitions use the same query, so that the table can read them with one SQL statement.
    */
   private readFirstOfAll(read: RangeRead, from: number): void {
     for (let at = from; at < this.scans.length; at += thresholds.listingPartitionsPerStep) {

@@ -64,8 +64,8 @@ function rowsUpTo(
 }
 
 /**
- * Filter that removes duplicate common prefixes from a sorted listing with a delimiter. Several partitions
- * can report the same prefix, but it must be listed only once.
+ * Returns false if a row of a sorted listing repeats the common prefix of the row before it. In a listing
+ * with a delimiter, several partitions can report the same common prefix, but it must be listed only once.
  */
 function isFirstOccurrence(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
   const before = rows[at - 1];

@@ -46,7 +46,7 @@ export class PartitionScan {
     return this.bytes >= this.request.bytesMax;
   }
 
-  /** Returns the read that continues the scan at `next`. */
+  /** Returns the parameters of the range read that continues this scan at the key `next`. */
   nextRead(next: Uint8Array): RangeRead {
     const { start, end, isReverse, bytesMax, consistency } = this.request;
     return {

@@ -60,7 +60,7 @@ class RangeScan {
   private bytes = 0;
   private count = 0;
   private range;
-  /** The responses received in this round. */
+  /** The workers' responses to the current round of requests. A page of results can take several rounds. */
   private responses: RangeResponse[] = [];
   /**
    * Partitions that have not yet returned rows for the current round of requests, each with the reason. Null
@@ -171,9 +171,10 @@ class RangeScan {
   }
 
   /**
-   * Returns how many rows to request from a worker that has `share` of the partitions. Keys are spread
-   * evenly, so it has about that share of a page. The first request adds a margin that makes a second round
-   * rare; later requests and hierarchical listings ask for all missing rows.
+   * Returns how many rows to request from a worker that serves the fraction `share` of the partitions. Keys
+   * are spread evenly, so the worker has about that fraction of a page. The first request adds a margin, so
+   * that a second one is rarely needed. Later requests, and listings with a delimiter, ask for all missing
+   * rows.
    */
   private rowsWanted(share: number): number {
     const missing = this.query.limit - this.rows.length;
