@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import type { ChildProcessRole } from './supervisor.js';
 
 interface RoleModule {
-  createHandler(send: (message: object) => void): (message: never) => Promise<void>;
+  createMessageHandler(send: (message: object) => void): (message: never) => Promise<void>;
 }
 
 const roleModules: Record<ChildProcessRole, () => Promise<RoleModule>> = {
@@ -18,7 +18,7 @@ function send(message: object): void {
 }
 
 const { role } = parseArgs({ options: { role: { type: 'string' } } }).values;
-const handler = roleModules[role as ChildProcessRole]().then((module) => module.createHandler(send));
+const handler = roleModules[role as ChildProcessRole]().then((module) => module.createMessageHandler(send));
 
 // Messages that arrive while the module is loading are handled afterwards, in order.
 process.on('message', (message) => {

@@ -45,7 +45,6 @@ interface FollowedPartition {
 interface PendingGroup {
   partition: number;
   followed: FollowedPartition;
-  epoch: 0;
   entries: readonly Entry[];
 }
 
@@ -146,7 +145,7 @@ export class CommittedFeed {
   }
 
   private buffer(partition: number, followed: FollowedPartition, entries: readonly Entry[]): void {
-    this.pending.push({ partition, followed, epoch: 0, entries });
+    this.pending.push({ partition, followed, entries });
     for (const { bytes } of entries) this.pendingBytes += bytes.length;
     followed.readSeq = entries.at(-1)?.seq ?? followed.readSeq;
     if (this.pendingBytes >= maxReadBytes) this.send();
@@ -155,9 +154,7 @@ export class CommittedFeed {
   /** Sends the buffered entries to the child. */
   send(): void {
     // Skip partitions that were restarted or dropped meanwhile, because the child would see a gap.
-    const current = this.pending.filter(
-      ({ partition, followed }) => this.followed.get(partition) === followed,
-    );
+    const current = this.pending.filter((group) => this.followed.get(group.partition) === group.followed);
     this.pending = [];
     this.pendingBytes = 0;
     if (current.length === 0) return;

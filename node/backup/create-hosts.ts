@@ -1,9 +1,8 @@
 /** Creates the components that handle full backups, log archiving and restores on a worker. */
-import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { Logger } from '../../platform/logger.js';
 import { restartExitCode, errorLogFields } from '../../platform/process-lifecycle.js';
 import type { WorkerConfiguration } from '../config.js';
-import type { BackupHandlers, Clock, KvBackend } from '../ports.js';
+import type { BackupHandlers, Clock, Controllers, KvBackend } from '../ports.js';
 import type { LocalStore } from '../storage/open-local-store.js';
 import { KeyRestoreSupervisor } from './restore/key-restore-host.js';
 import { LocalStoreRestorer } from './restore/store-restorer.js';
@@ -16,7 +15,7 @@ export interface BackupHandlerOptions {
   id: string;
   logger: Logger;
   tablePath: string;
-  controllers: { send(controller: string, report: WorkerReport): void };
+  controllers: Controllers;
   worker: () => BackupReplicas;
 }
 
@@ -47,7 +46,7 @@ export function createBackupHandlers(options: BackupHandlerOptions): BackupHandl
  */
 export function createKeyRestoreSupervisor(
   { limits, dataDir: workDirectory }: WorkerConfiguration,
-  controllers: { send(controller: string, report: WorkerReport): void },
+  controllers: Controllers,
   store: () => KvBackend,
 ): KeyRestoreSupervisor {
   return new KeyRestoreSupervisor({

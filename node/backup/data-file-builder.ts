@@ -39,7 +39,7 @@ export class DataFileBuilder {
    */
   constructor(
     private readonly kind: keyof typeof schemas,
-    private readonly fullBytes: number,
+    private readonly maxBytes: number,
     reader?: Database.Database,
   ) {
     this.database = reader ?? new Database(':memory:');
@@ -66,7 +66,7 @@ export class DataFileBuilder {
   }
 
   get isFull(): boolean {
-    return this.estimatedBytes >= this.fullBytes;
+    return this.estimatedBytes >= this.maxBytes;
   }
 
   /**
@@ -78,10 +78,8 @@ export class DataFileBuilder {
     const { database, kind, rows, schemaName } = this;
     database.exec('COMMIT');
     const state = database.pragma(`${schemaName}.integrity_check`, { simple: true });
-    const counted = database
-      .prepare<[], number>(`SELECT count(*) FROM ${schemaName}.${kind === 'partition' ? 'rows' : 'changes'}`)
-      .pluck()
-      .get();
+    const countSql = `SELECT count(*) FROM ${schemaName}.${kind === 'partition' ? 'rows' : 'changes'}`;
+    const counted = database.prepare<[], number>(countSql).pluck().get();
     if (state !== 'ok' || counted !== rows) {
       this.discard();
       throw new StorageError(`backup file failed its in-memory integrity check: ${String(state)}`);

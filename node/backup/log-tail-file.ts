@@ -7,9 +7,11 @@ import { entryChanges, entryResult } from '../../core/protocol/wire/entry-change
 import { entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
 import { DataFileBuilder, type CompressedBackupFile } from './data-file-builder.js';
 
+/** The log positions of a partition after `afterSeq`, up to and including `throughSeq`. */
 interface Range {
-  after: number;
-  through: number;
+  partition: number;
+  afterSeq: number;
+  throughSeq: number;
 }
 
 export class TailFile {
@@ -40,10 +42,8 @@ export class TailFile {
   }
 
   /** The ranges of log positions, per partition, for which this file contains every committed entry. */
-  get coveredRanges(): { partition: number; afterSeq: number; throughSeq: number }[] {
-    return [...this.ranges].flatMap(([partition, ranges]) =>
-      ranges.map(({ after, through }) => ({ partition, afterSeq: after, throughSeq: through })),
-    );
+  get coveredRanges(): Range[] {
+    return [...this.ranges.values()].flat();
   }
 
   /** Adds consecutive committed entries of a partition. */
@@ -54,8 +54,8 @@ export class TailFile {
     for (const entry of entries) this.addEntry(partition, entry);
     const ranges = this.ranges.get(partition) ?? [];
     const latest = ranges.at(-1);
-    if (latest?.through === first.seq - 1) latest.through = last.seq;
-    else ranges.push({ after: first.seq - 1, through: last.seq });
+    if (latest?.throughSeq === first.seq - 1) latest.throughSeq = last.seq;
+    else ranges.push({ partition, afterSeq: first.seq - 1, throughSeq: last.seq });
     this.ranges.set(partition, ranges);
   }
 
@@ -77,8 +77,7 @@ export class TailFile {
 
   seal(): Promise<CompressedBackupFile> {
     const insert = this.file.database.prepare('INSERT INTO ranges VALUES (?, ?, ?)');
-    for (const [partition, ranges] of this.ranges)
-      for (const { after, through } of ranges) insert.run(partition, after, through);
+    for (const range of this.coveredRanges) insert.run(range.partition, range.afterSeq, range.throughSeq);
     const partitions = [...this.ranges.keys()].sort((a, b) => a - b);
     return this.file.seal({ partitions, seq: 0 });
   }

@@ -7,7 +7,7 @@
 export class EventLoopBudget {
   private spent = 0;
   private readonly waiting: (() => void)[] = [];
-  private isScheduled = false;
+  private readonly scheduleRenewal: () => void;
 
   /**
    * Creates a budget that is renewed in each event loop iteration.
@@ -17,8 +17,10 @@ export class EventLoopBudget {
    */
   constructor(
     private readonly perIteration: number,
-    private readonly defer: (run: () => void) => void,
-  ) {}
+    defer: (run: () => void) => void,
+  ) {
+    this.scheduleRenewal = coalesce(defer, () => this.renew());
+  }
 
   /**
    * Whether the budget of this event loop iteration is used up. If so, further work must be queued with
@@ -37,20 +39,17 @@ export class EventLoopBudget {
   spend(cost: number): void {
     if (cost === 0) return;
     this.spent += cost;
-    if (this.isScheduled) return;
-    this.isScheduled = true;
-    this.defer(this.next);
+    this.scheduleRenewal();
   }
 
-  private readonly next = (): void => {
-    this.isScheduled = false;
+  private renew(): void {
     this.spent = 0;
     while (!this.isSpent) {
       const run = this.waiting.shift();
       if (run === undefined) return;
       run();
     }
-  };
+  }
 }
 
 /** Returns a function that schedules `run` with `defer`, unless it is scheduled already. */

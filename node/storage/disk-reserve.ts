@@ -12,7 +12,7 @@ const reserveBytes = 8 * 1024 * 1024;
  * Free disk space that a worker needs to start, in bytes. With less, the reserve file is deleted to make
  * room.
  */
-const neededBytes = reserveBytes;
+const startupBytes = reserveBytes;
 const freeSpaceFactor = 16;
 
 const reservePath = (directory: string) => path.join(directory, 'reserve');
@@ -26,7 +26,7 @@ export function releaseDiskReserve(directory: string): boolean {
   const found = [reservePath(directory), temporaryPath(directory)].filter((file) => existsSync(file));
   if (found.length === 0) return false;
   const { bavail, bsize } = statfsSync(directory);
-  if (bavail * bsize >= neededBytes) return false;
+  if (bavail * bsize >= startupBytes) return false;
   for (const file of found) rmSync(file);
   return true;
 }
@@ -40,12 +40,8 @@ export class DiskReserve {
   constructor(private readonly directory: string) {}
 
   ensure(freeBytes: number): void {
-    if (
-      this.isCreating ||
-      freeBytes < freeSpaceFactor * reserveBytes ||
-      existsSync(reservePath(this.directory))
-    )
-      return;
+    const hasRoom = freeBytes >= freeSpaceFactor * reserveBytes;
+    if (this.isCreating || !hasRoom || existsSync(reservePath(this.directory))) return;
     this.isCreating = true;
     // Ignore failures: the next check retries, and other writes report disk errors.
     void this.create()

@@ -12,7 +12,7 @@ export interface EntryGroup {
   entries: Entry[];
 }
 
-type ReadonlyGroup = Readonly<Omit<EntryGroup, 'entries'>> & { readonly entries: readonly Entry[] };
+type ReadonlyGroup = Readonly<{ partition: number; epoch?: number; entries: readonly Entry[] }>;
 
 const groupHeaderBytes = 14;
 
@@ -25,7 +25,7 @@ export function packEntryGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
   const packed = new Uint8Array(length);
   const view = new DataView(packed.buffer);
   let offset = 0;
-  for (const { partition, epoch, entries } of groups) {
+  for (const { partition, epoch = 0, entries } of groups) {
     view.setUint16(offset, partition);
     view.setFloat64(offset + 2, epoch);
     view.setUint32(offset + 10, entries.length);
@@ -44,21 +44,17 @@ export function unpackEntryGroups(buffer: ArrayBuffer): EntryGroup[] {
   const view = new DataView(buffer);
   const groups: EntryGroup[] = [];
   for (let offset = 0; offset < buffer.byteLength;) {
-    const group: EntryGroup = {
-      partition: view.getUint16(offset),
-      epoch: view.getFloat64(offset + 2),
-      entries: [],
-    };
+    const entries: Entry[] = [];
+    groups.push({ partition: view.getUint16(offset), epoch: view.getFloat64(offset + 2), entries });
     const count = view.getUint32(offset + 10);
     offset += groupHeaderBytes;
     for (let index = 0; index < count; index += 1) {
       const length = view.getUint32(offset);
       const bytes = new Uint8Array(buffer, offset + 4, length);
       // Epoch and seq are read from the entry's own header.
-      group.entries.push({ epoch: view.getFloat64(offset + 8), seq: view.getFloat64(offset + 16), bytes });
+      entries.push({ epoch: view.getFloat64(offset + 8), seq: view.getFloat64(offset + 16), bytes });
       offset += 4 + length;
     }
-    groups.push(group);
   }
   return groups;
 }
@@ -68,7 +64,7 @@ export function unpackEntryGroups(buffer: ArrayBuffer): EntryGroup[] {
  * partition and epoch fields of the format are set to 0.
  */
 export function packEntries(entries: Entry[]): ArrayBuffer {
-  return packEntryGroups([{ partition: 0, epoch: 0, entries }]);
+  return packEntryGroups([{ partition: 0, entries }]);
 }
 
 export function unpackEntries(buffer: ArrayBuffer): Entry[] {

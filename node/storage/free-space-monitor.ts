@@ -24,10 +24,8 @@ export function monitorFreeSpace(
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
     const space = await readSpace(directory).catch(() => null);
     // Read `isIdle` before reporting, because the report itself counts as activity.
-    setTimeout(
-      () => void poll(),
-      worker.isIdle ? msToAlignedTime(idlePollIntervalMs) : pollIntervalMs,
-    ).unref();
+    const delayMs = worker.isIdle ? msToAlignedTime(idlePollIntervalMs) : pollIntervalMs;
+    setTimeout(() => void poll(), delayMs).unref();
     if (space === null) return;
     reserve.ensure(space.freeBytes);
     worker.diskMeasured({ ...space, ...store.space() });

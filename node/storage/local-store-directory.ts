@@ -8,7 +8,6 @@ import path from 'node:path';
 import Database from 'better-sqlite3';
 import type { Limits } from '../../core/limits.js';
 import { LogFile } from './log/log-file.js';
-import type { StorePaths } from './log/log-messages.js';
 import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import { findInterruptedQuarantine, quarantineFiles, type QuarantineKind } from './quarantine.js';
 import { syncPath } from '../../platform/file-sync.js';
@@ -25,9 +24,14 @@ import { TableFile } from './table/table-file.js';
 const sidecars = ['', '-wal', '-shm'];
 const lockWaitMs = 250;
 
+export interface StorePaths {
+  log: string;
+  table: string;
+}
+
 export interface LocalStoreIdentity {
   clusterId: string;
-  /** Random hexadecimal ID, used only if a new store is created. */
+  /** Random hexadecimal ID to assign to the database files if they have to be created. Otherwise ignored. */
   newStoreId: string;
   limits: Limits;
 }
@@ -66,7 +70,7 @@ export class LocalStoreDirectory {
     const { log, table } = this.paths;
     if (findInterruptedQuarantine(this.directory) !== undefined) this.quarantine('disowned');
     if (existsSync(log)) {
-      if (!existsSync(table)) throw new DataLossError(`${table} is missing`);
+      if (!existsSync(table)) throw new DataLossError(`${table} is missing, but the log file exists`);
       return;
     }
     for (const file of [log, table]) {
@@ -74,7 +78,8 @@ export class LocalStoreDirectory {
         throw new DataLossError(`${file} is missing, but its write-ahead log exists`);
       }
     }
-    if (existsSync(table) && !this.isEmptyTable(identity)) throw new DataLossError(`${log} is missing`);
+    if (existsSync(table) && !this.isEmptyTable(identity))
+      throw new DataLossError(`${log} is missing, but the table file has data`);
     this.create(identity);
   }
 
@@ -91,10 +96,9 @@ export class LocalStoreDirectory {
     for (const file of [log, table]) {
       for (const sidecar of sidecars) rmSync(`${file}.new${sidecar}`, { force: true });
     }
-    for (const file of [
-      new TableFile(`${table}.new`, { newStoreId, limits }),
-      new LogFile(`${log}.new`, { newStoreId, clusterId }),
-    ]) {
+    const tableFile = new TableFile(`${table}.new`, { newStoreId, limits });
+    const logFile = new LogFile(`${log}.new`, { newStoreId, clusterId });
+    for (const file of [tableFile, logFile]) {
       file.makeDurable();
       file.close();
     }

@@ -22,7 +22,7 @@ import { LogFile } from './log/log-file.js';
 import type {
   LogReaderReply,
   LogReaderRequest,
-  StorePaths,
+  CommitOutcome,
   LogThreadData,
   LogWriterReply,
   LogWriterRequest,
@@ -34,6 +34,7 @@ import type { StorageStats } from './storage-stats.js';
 import { StorageThread } from './storage-thread.js';
 import { recoverLocalStore, type WorkerBootIdentity } from './crash-recovery.js';
 import { TableFile } from './table/table-file.js';
+import type { StorePaths } from './local-store-directory.js';
 
 export interface LogStoreOptions {
   paths: StorePaths;
@@ -78,7 +79,7 @@ export class LogStore implements Log {
   /** Number of transactions written on the main thread. */
   inlineCommits = 0;
   /** The batch or checkpoint that the log's writer thread is working on, or null if that thread is idle. */
-  private busy: { batch: LogBatch; results: LogResult[] } | 'checkpoint' | null = null;
+  private writerJob: { batch: LogBatch; results: LogResult[] } | 'checkpoint' | null = null;
   private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;
   private nextReadId = 1;
@@ -109,8 +110,8 @@ export class LogStore implements Log {
    */
   static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredLocalStore } {
     const { paths, clusterId, limits, boot } = options;
-    const owner = boot === undefined ? {} : { worker: boot.worker };
-    const file = new LogFile(paths.log, { clusterId, newStoreId: '', verify: 'afterUncleanEnd', ...owner });
+    const worker = boot?.worker;
+    const file = new LogFile(paths.log, { clusterId, worker, newStoreId: '', verify: 'afterUncleanEnd' });
     try {
       const table = new TableFile(paths.table, { newStoreId: '', limits });
       try {
@@ -136,8 +137,8 @@ export class LogStore implements Log {
 
   /** Number of submitted bytes that are not durable yet. */
   get queuedBytes(): number {
-    const inFlightBytes = this.busy === null || this.busy === 'checkpoint' ? 0 : this.busy.batch.bytes;
-    return this.batches.bytes + inFlightBytes;
+    const job = this.writerJob;
+    return this.batches.bytes + (job === null || job === 'checkpoint' ? 0 : job.batch.bytes);
   }
 
   /**
@@ -162,15 +163,14 @@ export class LogStore implements Log {
 
   read(partition: number, fromSeq: number, maxBytes: number, done: (entries: Entry[]) => void): void {
     if (this.closing || this.failed) return;
-    const postRead = () => {
+    // Order the read after all commands that were submitted before it.
+    this.batches.addRead(() => {
       const locations = this.file.locate(partition, fromSeq, maxReadEntries);
       const id = this.nextReadId;
       this.nextReadId += 1;
       this.reads.set(id, done);
       this.reader.post({ type: 'read', id, partition, fromSeq, locations, maxBytes });
-    };
-    // Order the read after all commands that were submitted before it.
-    this.batches.addRead(postRead);
+    });
     this.scheduleFlush();
   }
 
@@ -192,9 +192,9 @@ export class LogStore implements Log {
   }
 
   private processQueue(): void {
-    while (this.busy === null && !this.failed) {
+    while (this.writerJob === null && !this.failed) {
       if (this.checkpoints.mustFinish) {
-        this.busy = 'checkpoint';
+        this.writerJob = 'checkpoint';
         this.writer.post({ type: 'finishCheckpoint' });
         return;
       }
@@ -214,13 +214,11 @@ export class LogStore implements Log {
       if (isEmpty(rows)) return { results, outcome: this.file.write(rows), ms: null };
       const inline = this.commitStrategy.shouldCommitInline(batch) ? this.writeInline(results, rows) : null;
       if (inline !== null) return inline;
-      this.busy = { batch, results };
+      this.writerJob = { batch, results };
       this.writer.post({ type: 'commit', rows });
       return null;
     });
-    if (committed === null) return;
-    const { results, outcome, ms } = committed;
-    this.settle(batch, results, outcome, ms);
+    if (committed !== null) this.settle(batch, committed.results, committed.outcome, committed.ms);
   }
 
   /**
@@ -251,12 +249,7 @@ export class LogStore implements Log {
   /**
    * Completes a batch and calls its callbacks. `ms` is the disk time, or null if nothing had to be written.
    */
-  private settle(
-    batch: LogBatch,
-    results: LogResult[],
-    outcome: 'done' | 'full' | 'locked',
-    ms: number | null,
-  ): void {
+  private settle(batch: LogBatch, results: LogResult[], outcome: CommitOutcome, ms: number | null): void {
     const isCommitted = this.file.settle(outcome);
     if (outcome === 'full') this.checkpoints.onDiskFull();
     if (outcome === 'locked') this.options.onLocked(this.options.paths.log, 'written');
@@ -270,11 +263,8 @@ export class LogStore implements Log {
     }
     let offset = 0;
     for (const { count, done } of batch.submitted) {
-      done(
-        outcome === 'done'
-          ? results.slice(offset, offset + count)
-          : new Array<LogResult>(count).fill(failureResults[outcome]),
-      );
+      if (outcome === 'done') done(results.slice(offset, offset + count));
+      else done(new Array<LogResult>(count).fill({ status: outcome }));
       offset += count;
     }
     for (const read of batch.reads) read();
@@ -282,14 +272,14 @@ export class LogStore implements Log {
 
   private onWriterReply(reply: LogWriterReply): void {
     if (this.failed) return;
-    const { busy } = this;
-    this.busy = null;
+    const job = this.writerJob;
+    this.writerJob = null;
     if (reply.type === 'checkpointed') {
       this.checkpoints.onFinished(reply.isComplete);
       if (this.checkpoints.isBlocked) this.options.onLocked(this.options.paths.log, 'read');
     } else {
-      assert(busy !== null && busy !== 'checkpoint', 'the writer thread must commit only a staged batch');
-      this.settle(busy.batch, busy.results, reply.outcome, reply.ms);
+      assert(job !== null && job !== 'checkpoint', 'the writer thread must commit only a staged batch');
+      this.settle(job.batch, job.results, reply.outcome, reply.ms);
     }
     // An inline commit must not delay the responses just produced, but a threaded one can start now.
     if (this.commitStrategy.shouldCommitInline(noBatch)) this.scheduleFlush();
@@ -349,7 +339,6 @@ export class LogStore implements Log {
 }
 
 const noBatch = { commands: [], bytes: 0 };
-const failureResults = { full: { status: 'full' }, locked: { status: 'locked' } } as const;
 
 function entryCount(commands: readonly LogCommand[]): number {
   let count = 0;

@@ -3,34 +3,25 @@
  * threads. This is the worker's only entry point to the store.
  */
 import path from 'node:path';
-import type { Limits } from '../../core/limits.js';
 import type { RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
-import type { StorePaths } from './log/log-messages.js';
 import { LogStore, type LogStoreOptions } from './log-store.js';
 import { FileLockReporter, describeLockHolders, type LockedFile } from './lock-holders.js';
 import type { QuarantineKind } from './quarantine.js';
 import { StorageStats } from './storage-stats.js';
 import { FileLockedError } from './storage-error.js';
-import { LocalStoreDirectory } from './local-store-directory.js';
+import { LocalStoreDirectory, type LocalStoreIdentity, type StorePaths } from './local-store-directory.js';
 import type { WorkerBootIdentity } from './crash-recovery.js';
 import { rebuildTableFile } from './table/table-vacuum.js';
 import { TableStore } from './table-store.js';
 import { walSizeLimitForDisk } from './wal.js';
 
-export interface OpenLocalStoreOptions {
-  clusterId: string;
-  /**
-   * Random hexadecimal ID to assign to the database files if they have to be created. Otherwise it is
-   * ignored.
-   */
-  newStoreId: string;
+export interface OpenLocalStoreOptions extends LocalStoreIdentity {
   /**
    * The worker that opens the database files, and the ID of its current process start. If omitted, files that
    * belong to any worker are accepted.
    */
   boot?: WorkerBootIdentity;
-  limits: Limits;
   /**
    * Called at most once, when a file can no longer be read or written. No further callbacks follow. The
    * process must exit, and its next start syncs the files before it responds to anything.
@@ -109,11 +100,8 @@ export async function openLocalStore(directory: string, options: OpenLocalStoreO
     } catch (error) {
       if (!(error instanceof FileLockedError)) throw error;
       // Ask the operating system which of the two files is locked.
-      const files = ['log.db', 'table.db'].map((name) => path.join(directory, name));
-      lockReporter.report(
-        files.find((file) => describeLockHolders(file) !== '') ?? path.join(directory, 'log.db'),
-        'written',
-      );
+      const [log, table] = [path.join(directory, 'log.db'), path.join(directory, 'table.db')];
+      lockReporter.report([log, table].find((file) => describeLockHolders(file) !== '') ?? log, 'written');
       await new Promise((resolve) => setTimeout(resolve, lockRetryMs));
     }
   }
@@ -146,11 +134,10 @@ async function openOnce(
     log = opened.log;
     rebuildTableFile(paths.table);
     const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
-    const { recovered } = opened;
     let closing: Promise<void> | null = null;
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => fileUsage(opened.log, table);
-    return { recovered, log, table, stats, paths, space, close };
+    return { recovered: opened.recovered, log, table, stats, paths, space, close };
   } catch (error) {
     failed = true;
     await log?.close(false);
@@ -164,18 +151,14 @@ function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsag
   return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: freeBytes, keptInLogBytes: usedBytes };
 }
 
-async function closeStore(
-  storeDirectory: LocalStoreDirectory,
-  log: LogStore,
-  table: TableStore,
-): Promise<void> {
+async function closeStore(directory: LocalStoreDirectory, log: LogStore, table: TableStore): Promise<void> {
   let cleanly = false;
   try {
     await table.close();
     cleanly = true;
   } finally {
     // Close the log last, so that it records a clean shutdown only if the table closed successfully.
-    await log.close(cleanly).finally(() => storeDirectory.release());
+    await log.close(cleanly).finally(() => directory.release());
   }
 }
 

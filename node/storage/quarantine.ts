@@ -24,10 +24,11 @@ export type QuarantineKind = 'disowned' | 'kept';
  * first, because the remaining files are not a valid store without it.
  */
 const files = ['log.db', 'table.db'] as const;
+type DatabaseFile = (typeof files)[number];
 const sidecars = ['', '-wal', '-shm'] as const;
 const requestPrefix = 'take-back-';
 const markerPattern = /^put-aside-(disowned|kept)-(\d+)$/;
-const pattern = /^(log\.db|table\.db)\.(disowned|kept)-(\d+)(-wal|-shm)?$/;
+const quarantinedNamePattern = /^(log\.db|table\.db)\.(disowned|kept)-(\d+)(-wal|-shm)?$/;
 
 interface QuarantinedFile {
   name: string;
@@ -37,14 +38,11 @@ interface QuarantinedFile {
   number: number;
 }
 
-function parseName(name: string): QuarantinedFile | null {
-  const [, file, kind = '', number, sidecar = ''] = pattern.exec(name) ?? [];
-  if (file === undefined) return null;
-  return { name, original: `${file}${sidecar}`, kind, number: Number(number) };
-}
-
 function parseNames(names: readonly string[]): QuarantinedFile[] {
-  return [...names].sort().flatMap((name) => parseName(name) ?? []);
+  return names.toSorted().flatMap((name) => {
+    const [, file, kind = '', number, sidecar = ''] = quarantinedNamePattern.exec(name) ?? [];
+    return file === undefined ? [] : { name, original: `${file}${sidecar}`, kind, number: Number(number) };
+  });
 }
 
 /** Lists the quarantined stores, oldest first. Concurrent changes are reflected by the next call. */
@@ -84,20 +82,13 @@ export function listRestorableQuarantineNumbers(directory: string): number[] {
 export function isUnquarantineInterrupted(directory: string, number: number): boolean {
   const names = readdirSync(directory);
   const quarantined = parseNames(names).filter((file) => file.number === number);
-  return (
-    quarantined.some(({ original }) => original === 'log.db') &&
-    !quarantined.some(({ original }) => original === 'table.db') &&
-    names.includes('table.db') &&
-    !names.includes('log.db')
-  );
+  const isQuarantined = (file: string) => quarantined.some(({ original }) => original === file);
+  const isTableRestored = names.includes('table.db') && !isQuarantined('table.db');
+  return isTableRestored && isQuarantined('log.db') && !names.includes('log.db');
 }
 
 /** Returns the path of a file of the quarantined store with this number. */
-export function quarantinedFilePath(
-  directory: string,
-  fileName: (typeof files)[number],
-  number: number,
-): string {
+export function quarantinedFilePath(directory: string, fileName: DatabaseFile, number: number): string {
   const found = parseNames(readdirSync(directory)).filter((file) => file.number === number);
   return path.join(directory, found.find(({ original }) => original === fileName)?.name ?? '');
 }

@@ -12,7 +12,8 @@ import { packEntryGroups } from './entry-batch.js';
 import type { FileLockReason } from './lock-holders.js';
 import type { StorageStats } from './storage-stats.js';
 import { StorageThread } from './storage-thread.js';
-import type { ApplyBatch, StagedChunk } from './table/table-file.js';
+import type { ApplyBatch, ApplyOutcome, StagedChunk, StageOutcome } from './table/table-file.js';
+import type { SnapshotChunk } from './table/partition-snapshot.js';
 import type {
   TableResult,
   TableResults,
@@ -131,14 +132,8 @@ export class TableStore implements Table {
     return this.connection.open ? freePageBytes(this.connection) : 0;
   }
 
-  apply(
-    batches: readonly ApplyBatch[],
-    dataFormat: number,
-    done: (outcome: 'applied' | 'full') => void,
-  ): void {
-    const packed = packEntryGroups(
-      batches.map(({ partition, entries }) => ({ partition, epoch: 0, entries })),
-    );
+  apply(batches: readonly ApplyBatch[], dataFormat: number, done: (outcome: ApplyOutcome) => void): void {
+    const packed = packEntryGroups(batches);
     const id = this.register('applied', ({ outcome }) => done(outcome));
     this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
   }
@@ -168,11 +163,7 @@ export class TableStore implements Table {
     this.thread.post({ type: 'openSnapshot', id, partition });
   }
 
-  readSnapshot(
-    handle: number,
-    maxBytes: number,
-    done: (chunk: { rows: Uint8Array; last: boolean }) => void,
-  ): void {
+  readSnapshot(handle: number, maxBytes: number, done: (chunk: SnapshotChunk) => void): void {
     const id = this.register('snapshotRead', ({ rows, last }) => done({ rows, last }));
     this.thread.post({ type: 'readSnapshot', id, handle, maxBytes });
   }
@@ -181,11 +172,7 @@ export class TableStore implements Table {
     this.thread.post({ type: 'closeSnapshot', handle });
   }
 
-  stage(
-    partition: number,
-    stage: StagedChunk,
-    done: (outcome: 'staged' | 'full' | 'malformed') => void,
-  ): void {
+  stage(partition: number, stage: StagedChunk, done: (outcome: StageOutcome) => void): void {
     const id = this.register('staged', ({ outcome }) => done(outcome));
     // Copy the rows, which may be a view into a larger frame that would otherwise be cloned entirely.
     const rows = stage.rows.slice();

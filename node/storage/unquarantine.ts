@@ -41,26 +41,19 @@ export function unquarantine(directory: string, requested: number | null): Unqua
   const number = resolveNumber(directory, requested);
   const storeDirectory = new LocalStoreDirectory(directory);
   try {
-    const quarantinedFiles = isFinishing(directory, number)
-      ? []
-      : quarantineActiveStore(storeDirectory, directory, number);
+    let quarantinedFiles: string[] = [];
+    if (!wasInterrupted(directory, number)) {
+      verifyQuarantinedStore(directory, number, storeDirectory.paths.log);
+      // Record the request first, so that the worker's next start finishes the operation after a crash.
+      writeUnquarantineRequest(directory, number);
+      quarantinedFiles = storeDirectory.quarantine('disowned');
+    }
     unquarantineFiles(directory, number);
     clearUnquarantineRequest(directory);
     return { number, quarantinedFiles };
   } finally {
     storeDirectory.release();
   }
-}
-
-function quarantineActiveStore(
-  storeDirectory: LocalStoreDirectory,
-  directory: string,
-  number: number,
-): string[] {
-  verifyQuarantinedStore(directory, number, storeDirectory.paths.log);
-  // Record the request first, so that the worker's next start finishes the operation after a crash.
-  writeUnquarantineRequest(directory, number);
-  return storeDirectory.quarantine('disowned');
 }
 
 /**
@@ -107,7 +100,7 @@ export function runAndLogPendingUnquarantine(directory: string, logger: Logger):
  */
 function resolveNumber(directory: string, requested: number | null): number {
   if (!existsSync(directory)) throw new UnquarantineError(`directory ${directory} does not exist`);
-  if (requested !== null && isFinishing(directory, requested)) return requested;
+  if (requested !== null && wasInterrupted(directory, requested)) return requested;
   const numbers = listRestorableQuarantineNumbers(directory);
   const number = requested ?? numbers.at(-1);
   if (number === undefined) {
@@ -126,7 +119,7 @@ function resolveNumber(directory: string, requested: number | null): number {
  * Returns whether a requested unquarantine of this store was interrupted between renaming its table file and
  * renaming its log file.
  */
-function isFinishing(directory: string, number: number): boolean {
+function wasInterrupted(directory: string, number: number): boolean {
   return readUnquarantineRequest(directory) === number && isUnquarantineInterrupted(directory, number);
 }
 
@@ -145,7 +138,7 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
     rejectObsoleteLogFile(log);
     const { clusterId } = owner ?? readOwner(log);
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
-    for (const file of [log, table]) checkpointFile(file);
+    for (const file of [log, table]) withDatabase(file, checkpointEntireWal);
   } catch (error) {
     if (error instanceof ForeignStoreError) throw new UnquarantineError(error.message, { cause: error });
     if (error instanceof FileLockedError) {
@@ -159,10 +152,11 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
   }
 }
 
-function checkpointFile(file: string): void {
+/** Opens an existing SQLite file, returns the result of `use`, and closes the file. */
+function withDatabase<T>(file: string, use: (database: Database.Database) => T): T {
   const database = new Database(file, { fileMustExist: true });
   try {
-    checkpointEntireWal(database);
+    return use(database);
   } finally {
     database.close();
   }
@@ -173,13 +167,9 @@ function checkpointFile(file: string): void {
  * it.
  */
 function readOwner(file: string): { clusterId: string; worker?: string } {
-  const database = new Database(file, { fileMustExist: true });
-  try {
-    const clusterId = database.prepare<[], string>('SELECT cluster_id FROM store').pluck().get() ?? '';
-    const sql = "SELECT worker FROM owner WHERE worker <> ''";
-    const worker = database.prepare<[], string>(sql).pluck().get();
-    return worker === undefined ? { clusterId } : { clusterId, worker };
-  } finally {
-    database.close();
-  }
+  return withDatabase(file, (database) => {
+    const select = (sql: string) => database.prepare<[], string>(sql).pluck().get();
+    const clusterId = select('SELECT cluster_id FROM store') ?? '';
+    return { clusterId, worker: select("SELECT worker FROM owner WHERE worker <> ''") };
+  });
 }

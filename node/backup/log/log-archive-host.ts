@@ -81,11 +81,7 @@ export class LogArchiveSupervisor {
     this.startSession(controller, command).handleCommand(command);
   }
 
-  private gather(
-    controller: string,
-    command: LogArchiveCommandOf<'gather'>,
-    own: SessionEntry | undefined,
-  ): void {
+  private gather(controller: string, command: LogArchiveCommandOf<'gather'>, own?: SessionEntry): void {
     const { target, directory, branch, run } = command;
     const isSame = ({ location }: SessionEntry) =>
       location.target === target && location.directory === directory && location.branch === branch;
@@ -99,10 +95,7 @@ export class LogArchiveSupervisor {
     orphaned.session.gather(run, report);
   }
 
-  private startSession(
-    controller: string,
-    command: LogArchiveCommandOf<'follow' | 'mark' | 'checkedMark' | 'findLatest'>,
-  ): LogArchiveSession {
+  private startSession(controller: string, command: LogArchiveLocation): LogArchiveSession {
     const { worker, replicas, report, logger, startChild: start = startArchiver } = this.options;
 
     const child = start(
@@ -147,12 +140,12 @@ export class LogArchiveSupervisor {
   }
 
   controllerDisconnected(controller: string): void {
-    const others = this.sessions.filter(
+    const isReplaced = this.sessions.some(
       (other) => other.controller !== controller && other.session.isFollowing,
     );
     for (const entry of this.sessions.filter((other) => other.controller === controller)) {
       // If another controller has already taken over, it will never collect this session's files.
-      if (entry.session.isFollowing && others.length === 0) entry.controller = null;
+      if (entry.session.isFollowing && !isReplaced) entry.controller = null;
       else this.end(entry);
     }
   }

@@ -92,25 +92,21 @@ export class LogArchiveSession {
   private follow(items: LogArchiveCommandOf<'follow'>['items']): void {
     const logs = new Map(this.replicas.inspect().map(({ partition, log }) => [partition, log]));
     const started: PartitionPosition[] = [];
-    const short: number[] = [];
+    const compacted: number[] = [];
+    const missing: number[] = [];
     for (const { partition, seq, takesGap } of items) {
-      const log = logs.get(partition);
-      if (log === undefined) continue;
-      if (log.durable.baseSeq > seq && !takesGap) {
-        short.push(partition);
-        continue;
+      const baseSeq = logs.get(partition)?.durable.baseSeq;
+      if (baseSeq === undefined) missing.push(partition);
+      else if (baseSeq > seq && !takesGap) compacted.push(partition);
+      else {
+        const sentSeq = Math.max(seq, baseSeq);
+        this.committedFeed.follow(partition, sentSeq);
+        started.push({ partition, seq: sentSeq });
       }
-      const sentSeq = Math.max(seq, log.durable.baseSeq);
-      this.committedFeed.follow(partition, sentSeq);
-      started.push({ partition, seq: sentSeq });
     }
     if (started.length > 0) this.report({ type: 'following', run: this.run, items: started });
-    if (short.length > 0) this.report({ type: 'short', run: this.run, partitions: short });
-    const missing = items.filter(({ partition }) => !logs.has(partition));
-    this.reportLost(
-      missing.map(({ partition }) => partition),
-      'this worker has no replica of the partition',
-    );
+    if (compacted.length > 0) this.report({ type: 'short', run: this.run, partitions: compacted });
+    this.reportLost(missing, 'this worker has no replica of the partition');
   }
 
   private reportLost(partitions: readonly number[], reason: string): void {

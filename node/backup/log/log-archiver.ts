@@ -52,15 +52,15 @@ export interface LogArchiverOptions {
 const defaultFileBytes = 16 * 1024 * 1024;
 const defaultRetryDelayMs = 5_000;
 
-const attemptLength = 6;
+const processIdLength = 6;
 
 /** Returns the message handler of the `log-archive` child process. */
-export function createHandler(send: (message: LogArchiverReport) => void) {
+export function createMessageHandler(send: (message: LogArchiverReport) => void) {
   let archiver: Promise<LogArchiver> | null = null;
   return async (message: LogArchiverCommand): Promise<void> => {
     if (message.type !== 'begin') return (await archiver)?.enqueue(message);
     const { location, worker } = message;
-    const attempt = randomId().slice(0, attemptLength);
+    const attempt = randomId().slice(0, processIdLength);
     archiver = openSerializedTarget(location.target).then(
       (target) => new LogArchiver({ location, worker, target, attempt, wall: () => Date.now(), send }),
     );

@@ -8,8 +8,6 @@ import path from 'node:path';
 import { assert } from '../../../core/assert.js';
 import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
 import type { RestoreCommand } from '../../../core/backup/restore-message.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
@@ -89,14 +87,11 @@ export async function buildLocalStore(
  * would be lost, because only the main files are used.
  */
 function assertWalsEmpty(directory: string): void {
-  const names = ['table.db-wal', 'log.db-wal'];
-  const nonEmpty = names.find(
-    (name) => (statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0) > 0,
-  );
-  if (nonEmpty !== undefined)
-    throw new StorageError(
-      `${nonEmpty} could not be checkpointed: the disk is full, or another process is reading the file`,
-    );
+  for (const name of ['table.db-wal', 'log.db-wal']) {
+    const size = statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
+    const cause = 'the disk is full, or another process is reading the file';
+    if (size > 0) throw new StorageError(`${name} could not be checkpointed: ${cause}`);
+  }
 }
 
 function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: number): boolean {
@@ -132,17 +127,9 @@ function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: 
   const snapshot = { number: snapshotNumber, atSeq: seq };
   // All restored versions are in this epoch.
   const epochStarts = [{ epoch, firstSeq: 1 }];
-  const entries: Entry[] = [];
-  const command: LogCommand = {
-    type: 'sync',
-    partition,
-    epoch,
-    cutTo: seq,
-    epochStarts,
-    entries,
-    snapshot: snapshot,
-  };
-  const [result] = log.commit([command]);
+  const [result] = log.commit([
+    { type: 'sync', partition, epoch, cutTo: seq, epochStarts, entries: [], snapshot },
+  ]);
   const isFull = result?.status !== 'done' || table.installSnapshot(partition, snapshotNumber) === 'full';
   if (isFull) throw new StorageError(`partition ${partition} could not be stored: ${result?.status ?? ''}`);
 }

@@ -8,7 +8,7 @@ import { createPrivateDirectory } from '../../../platform/private-directory.js';
 import type { KeyReaderResponse, KeyReaderRequest } from './key-reader.js';
 
 /** Returns the message handler of the `key-reader` child process. */
-export function createHandler(send: (message: KeyReaderResponse) => void) {
+export function createMessageHandler(send: (message: KeyReaderResponse) => void) {
   let batches: AsyncGenerator<KeyBatch, void, undefined> | null = null;
   return async (message: KeyReaderRequest): Promise<void> => {
     try {

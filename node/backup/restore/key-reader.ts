@@ -69,11 +69,8 @@ export class KeyReader {
   }
 
   private onExit(reason: string): void {
-    this.exitResponse = {
-      type: 'failed',
-      reason: `The backup reader process exited: ${reason}.`,
-      isTransient: true,
-    };
+    const message = `The backup reader process exited: ${reason}.`;
+    this.exitResponse = { type: 'failed', reason: message, isTransient: true };
     this.onResponse(this.exitResponse);
   }
 }

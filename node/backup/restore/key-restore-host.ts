@@ -78,14 +78,8 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
     const spec = parseRestoreSpec(command.wanted);
     if (spec === null) throw new KeyReaderError('The restore request is malformed.', false);
     const prefix = Buffer.from(command.prefix).toString('utf8');
-    const { reader } = entry;
-    const { id, instantMs, partitions } = await reader.begin({
-      ...spec,
-      atMs,
-      prefix,
-      skipPartitions: from,
-      workDirectory,
-    });
+    const task = { ...spec, atMs, prefix, skipPartitions: from, workDirectory };
+    const { id, instantMs, partitions } = await entry.reader.begin(task);
     entry.report = { ...entry.report, id, instantMs, partitions };
     await restoreKeys(readBatches(entry), {
       async write(rows) {
@@ -156,18 +150,13 @@ async function* readBatches(entry: SessionEntry): AsyncGenerator<KeyBatch> {
  * @throws Error if the cluster does not accept the row, for example because it exceeds a limit.
  */
 function toImportRow(row: RestoredRow, limits: Limits): ImportRow {
+  const context = 'The restore stopped at a key that the cluster rejects';
   try {
-    return parseImportRow(
-      { ...row },
-      'The restore stopped at a key that the cluster rejects',
-      limits,
-      Date.now(),
-    );
+    return parseImportRow({ ...row }, context, limits, Date.now());
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new Error(`${describeRowError({ ...row }, error)}. Keys restored before it remain.`, {
-      cause: error,
-    });
+    const problem = describeRowError({ ...row }, error);
+    throw new Error(`${problem}. Keys restored before it remain.`, { cause: error });
   }
 }
 

@@ -44,7 +44,7 @@ export type LoaderReport =
 type Send = (report: LoaderReport) => void;
 
 /** Returns the message handler of the `loader` child process. The worker terminates it after the result. */
-export function createHandler(send: Send) {
+export function createMessageHandler(send: Send) {
   return async (task: LoaderTask): Promise<void> => {
     try {
       send(await run(task, send));
@@ -73,12 +73,7 @@ async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
 }
 
 /** Builds the local store and returns its ID. */
-async function load(
-  target: BackupTarget,
-  command: RestoreCommand,
-  task: LoaderTask,
-  send: Send,
-): Promise<string> {
+async function load(target: BackupTarget, command: RestoreCommand, task: LoaderTask, send: Send) {
   const { specJson, dataDir, clusterId, limits } = task;
   const staging = new RestoreStagingDirectory(dataDir);
   const files = path.join(staging.directory, 'files');
@@ -115,14 +110,8 @@ async function readPartition(source: PointInTimeReader, partition: number): Prom
   const { manifest } = source;
   if (manifest.outcome === 'good' || !missingPartitions(manifest).includes(partition))
     return source.partition(partition);
-  return {
-    partition,
-    seq: 0,
-    logTime: 0,
-    rows: () => [],
-    idempotencyRecords: () => [],
-    close: () => undefined,
-  };
+  const noRows = () => [];
+  return { partition, seq: 0, logTime: 0, rows: noRows, idempotencyRecords: noRows, close: () => undefined };
 }
 
 /**

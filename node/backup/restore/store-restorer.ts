@@ -3,6 +3,7 @@
  * its progress. Once the ring configuration assigns replicas to the restored store, restarts the worker to
  * use it.
  */
+import { sanitizeReason } from '../../../core/backup/backup-message.js';
 import {
   isPermanentFailure,
   isSameRestoreCommand,
@@ -30,7 +31,6 @@ export interface RestorerOptions {
 const initialState: RestoreState = { failed: '', found: null, made: null };
 /** Delay before a failed restore is retried, in milliseconds. */
 const retryDelayMs = 3_000;
-const maxReasonLength = 512;
 
 export class LocalStoreRestorer implements Restorer {
   private readonly staging: RestoreStagingDirectory;
@@ -40,7 +40,7 @@ export class LocalStoreRestorer implements Restorer {
   private task = '';
   private specJson = '';
   private retryAt = -Infinity;
-  private mayBeListed = true;
+  private mayNeedRestoredStore = true;
 
   constructor(private readonly options: RestorerOptions) {
     this.staging = new RestoreStagingDirectory(options.dataDir);
@@ -110,8 +110,7 @@ export class LocalStoreRestorer implements Restorer {
   }
 
   private fail(reason: string): void {
-    const failed = reason.replace(/[^ -~]/g, '?').slice(0, maxReasonLength);
-    this.state = { ...this.state, failed };
+    this.state = { ...this.state, failed: sanitizeReason(reason) };
     this.retryAt = this.options.clock.now() + retryDelayMs;
   }
 
@@ -123,7 +122,7 @@ export class LocalStoreRestorer implements Restorer {
    */
   ringChanged(ring: RingRecord, storeId: string): void {
     const { worker, restart } = this.options;
-    if (!this.mayBeListed) return;
+    if (!this.mayNeedRestoredStore) return;
     const listed = this.staging.completeStoreIds.find((id) =>
       hostsAnyReplica(ring, { id: worker, storeId: id }),
     );
@@ -132,7 +131,7 @@ export class LocalStoreRestorer implements Restorer {
       return restart('the ring lists the local store that was restored from a backup');
     }
     // The ring needs no restored local store, so none will be requested again.
-    this.mayBeListed = false;
+    this.mayNeedRestoredStore = false;
     this.close();
     if (this.staging.exists) this.staging.deleteAll();
   }

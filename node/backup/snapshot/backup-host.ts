@@ -55,10 +55,8 @@ export class BackupSupervisor {
    * that the controller does not wait until the backup's deadline.
    */
   private reject(controller: string, command: Exclude<BackupCommand, { type: 'end' }>): void {
-    const rejected = this.createSession(controller, command.run, {
-      send: () => undefined,
-      end: () => undefined,
-    });
+    const noChild = { send: () => undefined, end: () => undefined };
+    const rejected = this.createSession(controller, command.run, noChild);
     rejected.handleCommand(command);
     rejected.onChildExit('too many concurrent backups');
   }

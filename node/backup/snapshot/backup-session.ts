@@ -36,7 +36,7 @@ export class BackupSession {
    * Type of the report that the child process still owes for a `publish`, `survey` or `prune` command, or
    * null if it owes none.
    */
-  private awaited: 'published' | 'surveyed' | null = null;
+  private owedReport: 'published' | 'surveyed' | null = null;
   private isEnded = false;
 
   constructor(
@@ -49,10 +49,8 @@ export class BackupSession {
       replicas,
       send: (packed) => child.send({ type: 'entries', packed }),
       onGap: (partition) => {
-        this.reportLost(
-          [partition],
-          `the log of partition ${partition} was compacted before the backup read it`,
-        );
+        const reason = `the log of partition ${partition} was compacted before the backup read it`;
+        this.reportLost([partition], reason);
         return false;
       },
     });
@@ -70,11 +68,11 @@ export class BackupSession {
         this.pendingFinish = { ...command, items: command.items.map((item) => this.resolveEndSeq(item)) };
         return this.feed();
       case 'publish':
-        this.awaited = 'published';
+        this.owedReport = 'published';
         return this.child.send({ type: 'publish', manifest: command.manifest });
       case 'survey':
       case 'prune':
-        this.awaited = 'surveyed';
+        this.owedReport = 'surveyed';
         return this.child.send({ type: 'survey', command });
     }
   }
@@ -111,14 +109,11 @@ export class BackupSession {
 
   private forwardReport(readId: number, report: BackupReport): void {
     if (report.type === 'archived' && this.readIds.get(report.partition) !== readId) return;
-    if (report.type === 'lost') {
-      const isCurrent = (partition: number) => readId === 0 || this.readIds.get(partition) === readId;
-      const partitions = report.partitions.filter(isCurrent);
-      for (const partition of partitions) this.unassign(partition);
-      if (partitions.length > 0) this.report({ ...report, partitions });
-      return;
-    }
-    this.report(report);
+    if (report.type !== 'lost') return this.report(report);
+    const isCurrent = (partition: number) => readId === 0 || this.readIds.get(partition) === readId;
+    const partitions = report.partitions.filter(isCurrent);
+    for (const partition of partitions) this.unassign(partition);
+    if (partitions.length > 0) this.report({ ...report, partitions });
   }
 
   private replica(partition: number): Replica | undefined {
@@ -195,10 +190,10 @@ export class BackupSession {
     const partitions = [...this.assigned];
     this.end();
     const text = sanitizeReason(`the backup writer process exited: ${reason}`);
-    const { run, awaited } = this;
+    const { run, owedReport } = this;
     if (partitions.length > 0) this.report({ type: 'lost', run, partitions, reason: text });
-    if (awaited === 'published') this.report({ type: 'published', run, reason: text });
-    if (awaited === 'surveyed')
+    if (owedReport === 'published') this.report({ type: 'published', run, reason: text });
+    if (owedReport === 'surveyed')
       this.report({ type: 'surveyed', run, reason: text, backups: [], expired: [] });
   }
 

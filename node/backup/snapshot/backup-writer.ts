@@ -50,25 +50,25 @@ interface PartitionRead {
   onFollowing: () => void;
 }
 
-const attemptLength = 6;
+const processIdLength = 6;
 
 /** Returns the message handler of the `backup` child process. */
-export function createHandler(send: (message: BackupWriterReport) => void) {
-  let archiver: Promise<BackupWriter> | null = null;
+export function createMessageHandler(send: (message: BackupWriterReport) => void) {
+  let writer: Promise<BackupWriter> | null = null;
   return async (message: BackupWriterCommand): Promise<void> => {
     if (message.type === 'begin') {
       const { location, worker, tablePath } = message;
-      const attempt = randomId().slice(0, attemptLength);
-      archiver = openSerializedTarget(location.target).then(
+      const attempt = randomId().slice(0, processIdLength);
+      writer = openSerializedTarget(location.target).then(
         (target) => new BackupWriter({ location, worker, tablePath, target, attempt, send }),
       );
-      await archiver;
+      await writer;
     } else if (message.type === 'survey') {
       const { command } = message;
       const report = await pruneBackups(await openSerializedTarget(command.target), command);
       send({ type: 'report', readId: 0, report });
     } else {
-      (await archiver)?.handle(message);
+      (await writer)?.handle(message);
     }
   };
 }
@@ -124,6 +124,11 @@ export class BackupWriter {
     this.options.send({ type: 'report', readId, report });
   }
 
+  /** Reports to the controller that the backup of these partitions has failed. */
+  private reportLost(partitions: number[], reason: string, readId = 0): void {
+    this.report({ type: 'lost', run: this.options.location.run, partitions, reason }, readId);
+  }
+
   private async processQueue(): Promise<void> {
     if (this.isWorking) return;
     this.isWorking = true;
@@ -161,7 +166,7 @@ export class BackupWriter {
       if (error instanceof CorruptPartitionError) this.options.send({ type: 'damaged', partition, reason });
       if (!isCurrent()) return;
       this.reads.delete(partition);
-      this.report({ type: 'lost', run, partitions: [partition], reason }, readId);
+      this.reportLost([partition], reason, readId);
     }
   }
 
@@ -212,9 +217,7 @@ export class BackupWriter {
     if (first.seq !== read.through + 1 && isRuleEnabled('backup-without-gaps')) {
       this.drop(partition);
       const reason = `the committed entries of partition ${partition} have a gap`;
-      const { run } = this.options.location;
-      this.report({ type: 'lost', run, partitions: [partition], reason }, read.readId);
-      return;
+      return this.reportLost([partition], reason, read.readId);
     }
     this.tail.add(partition, entries);
     read.through = entries.at(-1)?.seq ?? read.through;
@@ -250,8 +253,7 @@ export class BackupWriter {
   private failAll(reason: string): void {
     const partitions = [...this.reads.keys()];
     for (const partition of partitions) this.drop(partition);
-    const { run } = this.options.location;
-    this.report({ type: 'lost', run, partitions, reason: sanitizeReason(reason) });
+    this.reportLost(partitions, sanitizeReason(reason));
   }
 
   private async publish(manifest: Uint8Array): Promise<void> {

@@ -32,6 +32,8 @@ export interface DumpedPartition {
   afterSeq: number;
 }
 
+type BlockColumns = [lastSeq: number, records: string, checksum: number];
+
 const cacheKibibytes = 8_192;
 
 // Table names without a schema refer to the new file's temporary tables.
@@ -40,6 +42,7 @@ const lengthsSql = `SELECT length(key) + length(value) FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key`;
 const copySql = `INSERT INTO rows (${columns}) SELECT ${columns} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
+const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?';
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
 /**
  * SQL that selects the next block of idempotency records. Blocks are read one at a time, because the
@@ -88,11 +91,7 @@ export class PartitionDumper {
     const file = this.openFile();
     const { database } = file;
     try {
-      const replica = database
-        .prepare<[number], [slot: number, seq: number, logTime: number]>(
-          'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?',
-        )
-        .raw();
+      const replica = database.prepare<[number], [slot: number, seq: number, time: number]>(replicaSql).raw();
       // A partition that was never written to has no row in `replicas`.
       const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
       if (seq < afterSeq) throw new StorageError(`partition ${partition} was removed from this worker`);
@@ -118,18 +117,14 @@ export class PartitionDumper {
  * last key, or null if no rows remain. The copy runs inside SQLite, which is much faster than passing each
  * row through JavaScript.
  */
-function createSliceCopier(
-  partition: number,
-  slot: number,
-  file: DataFileBuilder,
-): (after: Uint8Array) => Uint8Array | null {
+function createSliceCopier(partition: number, slot: number, file: DataFileBuilder) {
   const { database } = file;
   const lengths = database.prepare<[number, Uint8Array], number>(lengthsSql).pluck();
   const copy = database.prepare<[number, Uint8Array, number]>(copySql);
   const copied = new BulkRowReader(database);
   const lastKey = database.prepare<[number], Uint8Array>(lastKeySql).pluck();
 
-  return (after) => {
+  return (after: Uint8Array): Uint8Array | null => {
     const before = file.rows;
     let bytes = 0;
     let isExhausted = true;
@@ -148,33 +143,22 @@ function createSliceCopier(
 }
 
 function copyIdempotencyRecords(partition: number, slot: number, table: Database.Database): void {
-  const insert = prepareRecordInsert(table);
-  const next = table
-    .prepare<[number, number], [lastSeq: number, text: string, sum: number]>(nextBlockSql)
-    .raw();
-  for (let block = next.get(slot, -1); block !== undefined; block = next.get(slot, block[0]))
-    for (const record of parseBlockOrThrow(partition, ...block)) insert(record);
+  const insert = table.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
+  const next = table.prepare<[number, number], BlockColumns>(nextBlockSql).raw();
+  for (let block = next.get(slot, -1); block !== undefined; block = next.get(slot, block[0])) {
+    for (const record of parseBlockOrThrow(partition, block)) {
+      const { seq, epoch, idempotencyKey, kind, created, digest, logTime, result } = record;
+      const packed = result === undefined ? null : Buffer.from(result, 'latin1');
+      insert.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, digest, logTime, packed);
+    }
+  }
 }
 
-function parseBlockOrThrow(
-  partition: number,
-  lastSeq: number,
-  text: string,
-  checksum: number,
-): IdempotencyRow[] {
+function parseBlockOrThrow(partition: number, block: BlockColumns): IdempotencyRow[] {
   try {
-    return parseIdempotencyBlock(partition, lastSeq, text, checksum);
+    return parseIdempotencyBlock(partition, ...block);
   } catch (error) {
     if (error instanceof StorageError) throw new CorruptPartitionError(error.message);
     throw error;
   }
-}
-
-/** Returns a function that inserts an idempotency record into the `replies` table of a partition file. */
-function prepareRecordInsert(database: Database.Database): (record: IdempotencyRow) => void {
-  const statement = database.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
-  return ({ seq, epoch, idempotencyKey, kind, created, digest, logTime, result }) => {
-    const packed = result === undefined ? null : Buffer.from(result, 'latin1');
-    statement.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, digest, logTime, packed);
-  };
 }

@@ -40,12 +40,12 @@ export interface CoordinatorOptions {
  * Request statistics of the coordinator. `inFlight` is the current number; the others are totals since
  * startup.
  */
-export interface CoordinatorCounts {
-  inFlight: number;
-  forwarded: number;
+export class CoordinatorCounts {
+  inFlight = 0;
+  forwarded = 0;
   /** Forwarded requests whose connection closed before the response arrived. */
-  forwardFailures: number;
-  retried: number;
-  overloaded: number;
-  timedOut: number;
+  forwardFailures = 0;
+  retried = 0;
+  overloaded = 0;
+  timedOut = 0;
 }

@@ -22,7 +22,7 @@ import type {
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { PartitionRecord, WorkerId } from '../../../core/ring/ring-record.js';
-import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
+import { CoordinatorCounts, type CoordinatorOptions } from './coordinator-options.js';
 import {
   outcomeAfterAmbiguousWrite,
   allowsAnyVoter,
@@ -52,14 +52,7 @@ const defaultMaxRequestBytes = 32 * 1024 * 1024;
 
 /** Routes and retries single-key reads and writes. */
 export class Coordinator {
-  readonly counts: CoordinatorCounts = {
-    inFlight: 0,
-    forwarded: 0,
-    forwardFailures: 0,
-    retried: 0,
-    overloaded: 0,
-    timedOut: 0,
-  };
+  readonly counts = new CoordinatorCounts();
   private readonly requests = new InFlightRequests();
   private readonly retryQueue: RetryQueue;
   private readonly outbound: OutboundForwards;
@@ -67,23 +60,21 @@ export class Coordinator {
   private readonly inbound: InboundForwards;
   private readonly largeWrites: LargeWriteLimiter;
   private readonly stallDetector: StallDetector;
-  private readonly requestsMax: number;
-  private readonly requestBytesMax: number;
+  private readonly maxRequests: number;
+  private readonly maxRequestBytes: number;
 
   constructor(private readonly options: CoordinatorOptions) {
-    this.requestsMax = options.maxRequests ?? defaultMaxRequests;
-    this.requestBytesMax = options.maxRequestBytes ?? defaultMaxRequestBytes;
+    this.maxRequests = options.maxRequests ?? defaultMaxRequests;
+    this.maxRequestBytes = options.maxRequestBytes ?? defaultMaxRequestBytes;
     this.stallDetector = new StallDetector(options.limits, options.clock.now());
     this.retryQueue = new RetryQueue(options);
     this.outbound = new OutboundForwards(options);
     this.largeWrites = new LargeWriteLimiter(options);
     this.inbound = new InboundForwards({
-      limits: options.limits,
-      local: options.local,
-      send: options.send,
+      ...options,
       bulkBytesTo: options.bulkBytesTo ?? (() => 0),
-      maxRequests: this.requestsMax,
-      maxRequestBytes: this.requestBytesMax,
+      maxRequests: this.maxRequests,
+      maxRequestBytes: this.maxRequestBytes,
       largeWrites: this.largeWrites,
     });
   }
@@ -186,8 +177,8 @@ export class Coordinator {
 
   private begin(request: Request): void {
     const bytes = valueBytes(request);
-    const bytesMax = inFlightByteLimit(bytes, this.requestBytesMax);
-    if (this.requests.size >= this.requestsMax || this.requests.bytes + bytes > bytesMax) {
+    const bytesMax = inFlightByteLimit(bytes, this.maxRequestBytes);
+    if (this.requests.size >= this.maxRequests || this.requests.bytes + bytes > bytesMax) {
       this.counts.overloaded += 1;
       return request.done(notApplied('overloaded', 'this worker has too many requests in flight'));
     }
@@ -214,12 +205,10 @@ export class Coordinator {
     if (route.type === 'none') return this.retryQueue.pause(request, route.reason, route.detail);
     if (route.type === 'peer') {
       const capability = request.kind === 'write' ? request.operation.capability : undefined;
-      if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true)
-        return this.retryQueue.pause(
-          request,
-          'unavailable',
-          `${route.peer} must be upgraded for this request`,
-        );
+      if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true) {
+        const detail = `${route.peer} must be upgraded for this request`;
+        return this.retryQueue.pause(request, 'unavailable', detail);
+      }
       if (valueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
       else this.forwardWhenWritable(request, route.peer, record);
       return;
@@ -232,9 +221,8 @@ export class Coordinator {
         local.write(partition, record.epoch, operation, done);
       else this.largeWrites.write(partition, record.epoch, operation, this.timeLeftMs(request), done);
     } else {
-      local.read(partition, record.epoch, request.operation, (outcome) =>
-        this.onReadOutcome(request, outcome, 0),
-      );
+      const done = (outcome: ReadOutcome) => this.onReadOutcome(request, outcome, 0);
+      local.read(partition, record.epoch, request.operation, done);
     }
   }
 

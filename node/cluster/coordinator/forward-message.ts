@@ -17,6 +17,9 @@ export interface ForwardHeader {
   deadlineMs: number;
 }
 
+type WriteReply = PeerMessageOf<'writeReply'>;
+type TransactionReply = PeerMessageOf<'transactionReply'>;
+
 const detailLengthMax = 512;
 const noValue = new Uint8Array(0);
 
@@ -59,20 +62,10 @@ export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>):
 }
 
 export function toForwardReadMessage(
-  header: ForwardHeader,
-  operation: ReadOperation,
+  { id, partition, epoch, deadlineMs }: ForwardHeader,
+  { key, consistency, minVersion, headOnly }: ReadOperation,
 ): PeerMessageOf<'forwardRead'> {
-  return {
-    type: 'forwardRead',
-    id: header.id,
-    partition: header.partition,
-    epoch: header.epoch,
-    key: operation.key,
-    consistency: operation.consistency,
-    minVersion: operation.minVersion,
-    headOnly: operation.headOnly,
-    deadlineMs: header.deadlineMs,
-  };
+  return { type: 'forwardRead', id, partition, epoch, key, consistency, minVersion, headOnly, deadlineMs };
 }
 
 export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): ReadOperation {
@@ -80,13 +73,9 @@ export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): R
   return { key, consistency, minVersion, headOnly };
 }
 
-export function toWriteReply(
-  id: number,
-  outcome: WriteOutcome,
-  ringVersion: number,
-): PeerMessageOf<'writeReply'> {
+export function toWriteReply(id: number, outcome: WriteOutcome, ringVersion: number): WriteReply {
   const isApplied = outcome.type === 'applied';
-  const reply: PeerMessageOf<'writeReply'> = {
+  const reply: WriteReply = {
     type: 'writeReply',
     id,
     result: outcome.type,
@@ -107,7 +96,7 @@ export function toWriteReply(
   return reply;
 }
 
-function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: number): WriteOutcome {
+function toWriteOutcome(message: WriteReply, partition: number): WriteOutcome {
   const { version, created, replayed, acks, reason, detail } = message;
   switch (message.result) {
     case 'applied':
@@ -127,25 +116,10 @@ function toWriteOutcome(message: PeerMessageOf<'writeReply'>, partition: number)
   }
 }
 
-export function toTransactionReply(
-  id: number,
-  outcome: WriteOutcome,
-  ringVersion: number,
-): PeerMessageOf<'transactionReply'> {
+export function toTransactionReply(id: number, outcome: WriteOutcome, ringVersion: number): TransactionReply {
   const { type: _type, created: _created, ...reply } = toWriteReply(id, outcome, ringVersion);
   const hasResult = outcome.type === 'applied' || outcome.type === 'unchanged';
   return { type: 'transactionReply', ...reply, body: (hasResult ? outcome.result : undefined) ?? noValue };
-}
-
-/**
- * Converts a peer's transaction response to a write outcome. The result is copied, because the message shares
- * memory with a network buffer.
- */
-function toTransactionOutcome(message: PeerMessageOf<'transactionReply'>, partition: number): WriteOutcome {
-  const result = message.body.slice();
-  if (message.result === 'unchanged') return { type: 'unchanged', result };
-  const outcome = toWriteOutcome({ ...message, type: 'writeReply', created: false }, partition);
-  return outcome.type === 'applied' ? { ...outcome, result } : outcome;
 }
 
 export function toReadReply(
@@ -184,12 +158,12 @@ export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: nu
   }
 }
 
-/** Converts the response to a plain write or a transaction to an outcome. */
-export function replyToOutcome(
-  message: PeerMessageOf<'writeReply' | 'transactionReply'>,
-  partition: number,
-): WriteOutcome {
-  return message.type === 'writeReply'
-    ? toWriteOutcome(message, partition)
-    : toTransactionOutcome(message, partition);
+/** Converts a peer's response to a forwarded write or transaction to an outcome. */
+export function replyToOutcome(message: WriteReply | TransactionReply, partition: number): WriteOutcome {
+  if (message.type === 'writeReply') return toWriteOutcome(message, partition);
+  // Copy the result, because the message shares memory with a network buffer.
+  const result = message.body.slice();
+  if (message.result === 'unchanged') return { type: 'unchanged', result };
+  const outcome = toWriteOutcome({ ...message, type: 'writeReply', created: false }, partition);
+  return outcome.type === 'applied' ? { ...outcome, result } : outcome;
 }

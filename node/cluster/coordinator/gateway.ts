@@ -17,7 +17,8 @@ import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-option
 import { Coordinator } from './coordinator.js';
 import { PeerRpc } from './peer-rpc.js';
 import { RangeScanService } from './ranges/range-scan.js';
-import { WatchService } from '../watch/watch-service.js';
+import { ChangeFeedServer } from '../watch/change-feed-server.js';
+import { WatchHub } from '../watch/watch-hub.js';
 import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
 
 export interface GatewayOptions extends CoordinatorOptions {
@@ -31,7 +32,8 @@ export class Gateway implements KvBackend {
   private readonly expiry: ExpirySweeper;
   private readonly rpc: PeerRpc;
   private readonly listings: RangeScanService;
-  private readonly watches: WatchService;
+  private readonly changeServer: ChangeFeedServer;
+  private readonly watches: WatchHub;
   private readonly histories: HistoryService;
 
   constructor(private readonly options: GatewayOptions) {
@@ -41,10 +43,12 @@ export class Gateway implements KvBackend {
     this.coordinator = new Coordinator({ ...options, local });
     this.rpc = new PeerRpc({ clock, send, isConnected });
     const budget = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
-    const rpc = this.rpc;
-    this.listings = new RangeScanService({ id, clock, local, isConnected, rpc, budget }, limits);
-    this.histories = new HistoryService({ id, clock, local, isConnected, rpc }, limits);
-    this.watches = new WatchService({ id, clock, local, isConnected, checksum, defer, rpc });
+    const shared = { id, clock, local, isConnected, rpc: this.rpc };
+    this.listings = new RangeScanService({ ...shared, budget }, limits);
+    this.histories = new HistoryService(shared, limits);
+    this.changeServer = new ChangeFeedServer(local, clock, defer);
+    this.changeServer.servePeers(this.rpc);
+    this.watches = new WatchHub({ ...shared, checksum, defer, server: this.changeServer });
   }
 
   get counts(): CoordinatorCounts {
@@ -122,6 +126,7 @@ export class Gateway implements KvBackend {
     this.rpc.tick();
     this.listings.tick();
     this.histories.tick();
+    this.changeServer.tick();
     this.watches.tick();
   }
 }

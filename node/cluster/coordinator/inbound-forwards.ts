@@ -11,12 +11,11 @@
  * newer ones may be lower, because the sender's clock may have been set back.
  */
 import { partitionOf } from '../../../core/ring/hash.js';
-import { keyBytesUpperBound, largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
+import { keyBytesUpperBound, largeValueThresholdBytes } from '../../../core/limits.js';
 import type { NotApplied, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { maxRequestOverheadBytes } from '../../../core/protocol/model/transaction.js';
-import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { LocalReplicas } from '../../ports.js';
 import { inFlightByteLimit, type LargeWriteLimiter } from './large-write-limiter.js';
 import {
   fromForwardReadMessage,
@@ -26,6 +25,7 @@ import {
   toWriteReply,
 } from './forward-message.js';
 import { notApplied } from '../../../core/replication/primary/admission.js';
+import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**
  * Minimum difference between two request IDs that are assumed to come from different starts of the sending
@@ -42,10 +42,7 @@ const bulkBytesMax = 32 * 1024 * 1024;
  */
 const transactionBulkBytesMax = 2 * bulkBytesMax;
 
-export interface InboundForwardsOptions {
-  limits: Limits;
-  local: LocalReplicas;
-  send: (peer: WorkerId, message: PeerMessage) => void;
+export interface InboundForwardsOptions extends Pick<CoordinatorOptions, 'limits' | 'local' | 'send'> {
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo: (peer: WorkerId) => number;
   /**
@@ -158,10 +155,7 @@ export class InboundForwards {
    * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
    * are validated too, because a key stored in the wrong partition could never be found.
    */
-  private validate(
-    message: PeerMessageOf<'forwardWrite'> | PeerMessageOf<'forwardRead'>,
-    size: number,
-  ): NotApplied | null {
+  private validate(message: PeerMessageOf<'forwardWrite' | 'forwardRead'>, size: number): NotApplied | null {
     const { local, maxRequests, maxRequestBytes } = this.options;
     if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
       return notApplied('overloaded', 'the primary has too many forwarded requests in flight');

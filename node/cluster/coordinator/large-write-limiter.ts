@@ -85,7 +85,7 @@ export class LargeWriteLimiter {
     const write = { partition, epoch, operation, deadline: now + timeLeftMs, done };
     const isFree = this.waiting.length === 0 && this.window.fits(operation.value.length);
     // If nothing is in flight, always admit the write, to find out whether commits are faster now.
-    const hasTime = this.outstanding === 0 || timeLeftMs >= this.slowCommitMs(now);
+    const hasTime = this.outstanding === 0 || timeLeftMs >= this.expectedCommitMs(now);
     if (isFree && hasTime) return this.submit(write, now);
     this.waiting.push(write);
     this.admitQueued();
@@ -103,12 +103,12 @@ export class LargeWriteLimiter {
    * Returns the time that a queued large write must have left before its deadline to be admitted, in
    * milliseconds.
    */
-  private commitMs(now: number): number {
-    return Math.max(this.options.limits.requestDeadlineMs * commitShare.min, this.slowCommitMs(now));
+  private requiredTimeMs(now: number): number {
+    return Math.max(this.options.limits.requestDeadlineMs * commitShare.min, this.expectedCommitMs(now));
   }
 
   /** Estimates the commit latency from the latest commit. Returns 0 if there is no recent one. */
-  private slowCommitMs(now: number): number {
+  private expectedCommitMs(now: number): number {
     const { startedAt, committedAt } = this.latestCommit;
     if (now - committedAt > estimateTtlMs) return 0;
     const maxMs = this.options.limits.requestDeadlineMs * commitShare.max;
@@ -127,8 +127,8 @@ export class LargeWriteLimiter {
       if (write.startedAt >= this.latestCommit.startedAt) this.window.late(write.startedAt, now);
     }
     this.admitQueued();
-    const commitMs = this.commitMs(now);
-    const late = this.waiting.filter(({ deadline }) => deadline - now < commitMs);
+    const requiredTimeMs = this.requiredTimeMs(now);
+    const late = this.waiting.filter(({ deadline }) => deadline - now < requiredTimeMs);
     if (late.length === 0) return;
     this.waiting = this.waiting.filter((write) => !late.includes(write));
     for (const { done } of late) done(overloaded);
@@ -140,7 +140,7 @@ export class LargeWriteLimiter {
     this.isAdmitting = true;
     const now = this.options.clock.now();
     for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
-      const isLate = next.deadline - now < this.commitMs(now);
+      const isLate = next.deadline - now < this.requiredTimeMs(now);
       if (!isLate && !this.window.fits(next.operation.value.length)) break;
       this.waiting.shift();
       if (isLate) next.done(overloaded);

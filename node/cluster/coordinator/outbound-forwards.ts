@@ -16,7 +16,12 @@ export class OutboundForwards {
    * to be fast map keys.
    */
   private readonly pending = new Map<number, Request>();
-  private readonly superseded = new SupersededReads();
+  /**
+   * The unanswered earlier attempts of forwarded reads that have since been sent again, keyed like `pending`.
+   * The response to any attempt is valid, because each was served while the client was waiting. Without this,
+   * no read would complete if the primary were consistently slower than the retry timeout.
+   */
+  private readonly superseded = new Map<number, { request: ReadRequest; peer: WorkerId }>();
   /**
    * ID of the first request that this process forwards. It is derived from the wall clock, so that a late
    * response to a request from before a restart matches no current request.
@@ -63,7 +68,11 @@ export class OutboundForwards {
    * responds to, or null if there is none. A second response with the same ID is not matched.
    */
   takeSuperseded(from: WorkerId, id: number): ReadRequest | null {
-    return this.superseded.take(id - this.firstId, from);
+    const number = id - this.firstId;
+    const attempt = this.superseded.get(number);
+    if (attempt?.peer !== from) return null;
+    this.superseded.delete(number);
+    return attempt.request;
   }
 
   /**
@@ -73,7 +82,7 @@ export class OutboundForwards {
   *takeAllOf(peer: WorkerId): Generator<Request> {
     for (const request of [...this.pending.values()]) {
       if (request.stage.type !== 'forwarded' || request.stage.peer !== peer) continue;
-      this.close(request);
+      this.deletePending(request);
       yield request;
     }
   }
@@ -101,43 +110,18 @@ export class OutboundForwards {
     const { stage } = request;
     if (stage.type !== 'forwarded') return;
     this.pending.delete(stage.number);
-    this.superseded.add(stage.number, stage.peer, request);
+    this.superseded.set(stage.number, { request, peer: stage.peer });
+    request.supersededAttempts = [...request.supersededAttempts, stage.number];
   }
 
   /** Stops tracking a request that has completed or timed out. */
   remove(request: Request): void {
-    this.close(request);
-    if (request.kind === 'read') this.superseded.remove(request);
+    this.deletePending(request);
+    if (request.kind === 'read')
+      for (const number of request.supersededAttempts) this.superseded.delete(number);
   }
 
-  private close({ stage }: Request): void {
+  private deletePending({ stage }: Request): void {
     if (stage.type === 'forwarded') this.pending.delete(stage.number);
-  }
-}
-
-/**
- * Tracks the outstanding attempts of forwarded reads that have since been retried. The response to any
- * attempt is valid, because each was served while the client was waiting. Without this, no read would
- * complete if the primary were consistently slower than the retry timeout.
- */
-class SupersededReads {
-  private readonly attempts = new Map<number, { request: ReadRequest; peer: WorkerId }>();
-
-  add(number: number, peer: WorkerId, request: ReadRequest): void {
-    this.attempts.set(number, { request, peer });
-    request.supersededAttempts = [...request.supersededAttempts, number];
-  }
-
-  /** Removes and returns the read that was sent to `from` under this number, or null if there is none. */
-  take(number: number, from: WorkerId): ReadRequest | null {
-    const attempt = this.attempts.get(number);
-    if (attempt?.peer !== from) return null;
-    this.attempts.delete(number);
-    return attempt.request;
-  }
-
-  /** Removes all attempts of a read. Call this when it completes or times out. */
-  remove(request: ReadRequest): void {
-    for (const number of request.supersededAttempts) this.attempts.delete(number);
   }
 }

@@ -5,7 +5,7 @@
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { decode, WireError, type Codec } from '../../../core/protocol/wire/wire.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { Clock } from '../../ports.js';
+import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**
  * Why an RPC failed. `late`: it timed out. `gone`: the peer is not connected. `unsupported`: the peer cannot
@@ -25,11 +25,14 @@ export type RpcCallback = (response: Uint8Array | RpcFailure) => void;
 /** An RPC handler. It must call `respond` exactly once. */
 export type RpcHandler = (body: Uint8Array, respond: (body: Uint8Array) => void) => void;
 
-export interface PeerRpcOptions {
-  clock: Clock;
-  /** Sends a message to a peer. The message may be dropped. */
-  send: (peer: WorkerId, message: PeerMessage) => void;
-  isConnected: (peer: WorkerId) => boolean;
+export type PeerRpcOptions = Pick<CoordinatorOptions, 'clock' | 'send' | 'isConnected'>;
+
+/** Dependencies of a service that reads from the local replicas, and from other workers through RPCs. */
+export interface RpcServiceOptions extends Pick<
+  CoordinatorOptions,
+  'id' | 'clock' | 'local' | 'isConnected'
+> {
+  rpc: PeerRpc;
 }
 
 interface PendingCall {
@@ -51,8 +54,8 @@ export class PeerRpc {
   private nextId: number;
 
   constructor(private readonly options: PeerRpcOptions) {
-    // Derive IDs from the wall clock, so that a late response to an earlier boot matches no request of this
-    // one.
+    // Derive IDs from the wall clock, so that a late response to a request from before a restart matches no
+    // current request.
     this.nextId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
   }
 
@@ -86,10 +89,8 @@ export class PeerRpc {
     if (this.pending.size === 0) return;
     const { clock, isConnected } = this.options;
     const now = clock.now();
-    for (const [id, { deadline, peer }] of [...this.pending]) {
-      if (deadline > now) continue;
-      this.settle(id, isConnected(peer) ? 'late' : 'gone');
-    }
+    for (const [id, { deadline, peer }] of [...this.pending])
+      if (deadline <= now) this.settle(id, isConnected(peer) ? 'late' : 'gone');
   }
 
   private settle(id: number, response: Uint8Array | RpcFailure): void {
@@ -111,8 +112,7 @@ export class PeerRpc {
     const registered = this.handlers.get(kind);
     if (registered === undefined || registered.inFlight >= maxInFlight) {
       const result = registered === undefined ? 'unknownKind' : 'overloaded';
-      send(from, { type: 'rpcResponse', id, result, body: noBody });
-      return;
+      return send(from, { type: 'rpcResponse', id, result, body: noBody });
     }
     registered.inFlight += 1;
     try {

@@ -129,10 +129,8 @@ export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boole
  * Returns whether the request is a read that any voting replica may serve, as opposed to only the primary.
  */
 export function allowsAnyVoter(request: Request): boolean {
-  return (
-    request.kind === 'read' &&
-    (request.operation.consistency === 'eventual' || request.operation.minVersion !== null)
-  );
+  if (request.kind !== 'read') return false;
+  return request.operation.consistency === 'eventual' || request.operation.minVersion !== null;
 }
 
 /**

@@ -23,7 +23,7 @@ export function routeToPrimary(peers: KnownPeers, partition: number, record: Par
   const primary = record.primary.id;
   if (primary === peers.id) return local;
   if (peers.isConnected(primary)) return { type: 'peer', peer: primary };
-  return { type: 'none', ...explainUnreachable(peers, partition, record) };
+  return noRoute(peers, partition, record);
 }
 
 /**
@@ -38,30 +38,25 @@ export function routeToVoter(
   attempt: number,
 ): Route {
   const rank = (id: WorkerId) => (id === peers.id ? 0 : id === record.primary.id ? 1 : 2);
-  const candidates = record.voters
-    .map((voter) => voter.id)
-    .filter((id) => id === peers.id || peers.isConnected(id))
-    .sort((a, b) => rank(a) - rank(b));
+  const candidates = reachableVoters(peers, record).sort((a, b) => rank(a) - rank(b));
   const chosen = candidates[attempt % Math.max(1, candidates.length)];
-  if (chosen === undefined) return { type: 'none', ...explainUnreachable(peers, partition, record) };
+  if (chosen === undefined) return noRoute(peers, partition, record);
   return chosen === peers.id ? local : { type: 'peer', peer: chosen };
 }
 
-function explainUnreachable(
-  peers: KnownPeers,
-  partition: number,
-  record: PartitionRecord,
-): { reason: NotAppliedReason; detail: string } {
+function reachableVoters(peers: KnownPeers, { voters }: PartitionRecord): WorkerId[] {
+  return voters.map(({ id }) => id).filter((id) => id === peers.id || peers.isConnected(id));
+}
+
+/** Explains why a partition cannot be reached: its primary is not connected, or too few of its voters are. */
+function noRoute(peers: KnownPeers, partition: number, record: PartitionRecord): Route {
   const voters = record.voters.length;
   const needed = commitQuorum(voters);
-  const reachable = record.voters.filter(
-    (voter) => voter.id === peers.id || peers.isConnected(voter.id),
-  ).length;
+  const reachable = reachableVoters(peers, record).length;
   if (reachable >= needed) {
     const detail = `the primary of partition ${partition}, ${record.primary.id}, cannot be reached`;
-    return { reason: 'unavailable', detail };
+    return { type: 'none', reason: 'unavailable', detail };
   }
   const found = `${reachable} of the ${voters} replicas of partition ${partition} can be reached`;
-  const detail = `${found}, ${needed} are needed`;
-  return { reason: 'noQuorum', detail };
+  return { type: 'none', reason: 'noQuorum', detail: `${found}, ${needed} are needed` };
 }

@@ -29,7 +29,6 @@ import type { Clock, LocalReplicas } from '../../ports.js';
 import type { WriteCallback } from '../../../core/replication/state/effect.js';
 import type { RangeCallback } from '../../../core/replication/primary/range-reads.js';
 
-type Batch = Transaction;
 /**
  * Receives the result of deleting one batch of dependent keys. After `done`, the blocked request can be
  * retried immediately. After `later`, it must wait a tick for in-flight writes to commit.
@@ -84,14 +83,11 @@ export class CascadeDeleter {
     if (this.inFlight.has(partition)) return;
     const seen = this.dependentWrites;
     // An eventual read suffices: the primary has every entry committed before it started serving.
-    const read = {
-      range: allDependentRecordsRange,
-      consistency: 'eventual',
-      limit: thresholds.dependentKeysPerWrite,
-    } as const;
+    const limit = thresholds.dependentKeysPerWrite;
+    const read = { range: allDependentRecordsRange, consistency: 'eventual', limit } as const;
     scanFirstRows(this.local, partition, epoch, read, (outcome) => {
-      const isFree = outcome.type === 'found' && outcome.rows.length === 0;
-      if (isFree && this.dependentWrites === seen) this.withoutDependents.add(partition);
+      const hasNone = outcome.type === 'found' && outcome.rows.length === 0;
+      if (hasNone && this.dependentWrites === seen) this.withoutDependents.add(partition);
     });
   }
 
@@ -100,7 +96,6 @@ export class CascadeDeleter {
   }
 
   tick(): void {
-    if (this.waiting.length === 0) return;
     for (const run of this.waiting.splice(0)) run();
   }
 
@@ -133,9 +128,9 @@ export class CascadeDeleter {
     };
     // The dependents of an expired owner are due for deletion whether or not the request is applied.
     const isExpiry = owners.every(({ dueAt }) => dueAt !== null);
-    this.readBatch(partition, epoch, owners, (batch) => {
+    this.readBatch(cascade, owners, (batch) => {
       if ('type' in batch) finish(cascade, batch);
-      else if (isExpiry) this.submit(partition, epoch, batch, onBatch);
+      else if (isExpiry) this.submit(cascade, batch, onBatch);
       else this.submitWithRequest(cascade, batch, onBatch);
     });
   }
@@ -162,7 +157,7 @@ export class CascadeDeleter {
    *
    * @param onBatch - Called if the request was not applied. Any other outcome is reported to the client.
    */
-  private submitWithRequest(cascade: Cascade, batch: Batch, onBatch: BatchCallback): void {
+  private submitWithRequest(cascade: Cascade, batch: Transaction, onBatch: BatchCallback): void {
     const { partition, epoch, operation } = cascade;
     const own = operation.type === 'transaction' ? (tryDecodeTransaction(operation)?.conditions ?? []) : [];
     const conditions = [...batch.conditions, ...own].slice(0, transactionItemsMax);
@@ -174,7 +169,7 @@ export class CascadeDeleter {
       if (outcome.type === 'notApplied') onBatch(progress);
       else finish(cascade, outcome);
     };
-    this.submit(partition, epoch, { ...batch, conditions }, (result) => {
+    this.submit(cascade, { ...batch, conditions }, (result) => {
       progress = result;
       cascade.mayHaveDeleted ||= result === 'done' || (result !== 'later' && result.type === 'unknown');
       join();
@@ -194,12 +189,11 @@ export class CascadeDeleter {
 
   /** Builds the transaction that deletes the next batch of the dependents of `owners`. */
   private readBatch(
-    partition: number,
-    epoch: number,
+    { partition, epoch }: Cascade,
     owners: readonly BlockingOwner[],
-    done: (batch: Batch | NotApplied) => void,
+    done: (batch: Transaction | NotApplied) => void,
   ): void {
-    const batch: Batch = { conditions: [], operations: [], reads: [] };
+    const batch: Transaction = { conditions: [], operations: [], reads: [] };
     const gather = ([owner, ...others]: readonly BlockingOwner[]): void => {
       const capacity = thresholds.dependentKeysPerWrite - batch.operations.length;
       if (owner === undefined || capacity <= 0) return done(batch);
@@ -213,7 +207,7 @@ export class CascadeDeleter {
     gather(owners);
   }
 
-  private submit(partition: number, epoch: number, batch: Batch, done: BatchCallback): void {
+  private submit({ partition, epoch }: Cascade, batch: Transaction, done: BatchCallback): void {
     // The remaining dependents are not committed yet.
     if (batch.operations.length === 0) return done('later');
     this.local.write(partition, epoch, toWriteOperation(batch.operations, batch.conditions), (outcome) => {
@@ -256,20 +250,15 @@ function addsDependents(operation: WriteOperation): boolean {
  * Adds operations that delete the dependent keys of one owner key to a transaction. It also adds conditions
  * that make the transaction fail, and be retried, if the owner key has changed or has gained dependent keys.
  */
-function addDependentDeletes(
-  { conditions, operations }: Batch,
-  owner: BlockingOwner,
-  { rows, next }: RangeChunk,
-): void {
+function addDependentDeletes(batch: Transaction, owner: BlockingOwner, { rows, next }: RangeChunk): void {
+  const { conditions, operations } = batch;
   const { key, version, dueAt } = owner;
   const [marker, ...dependents] = rows;
   if (marker === undefined) return;
   if (version !== null) conditions.push({ key, version, exists: true });
   if (dueAt !== null) operations.push({ ...defaultFields, type: 'close', key, by: dueAt });
-  const toDelete = ({ key: name }: { key: Uint8Array }): TransactionOperation => {
-    return { ...defaultFields, type: 'endTied', key: parseDependentKey(name, key), value: key };
-  };
-  operations.push(...dependents.map(toDelete));
+  for (const row of dependents)
+    operations.push({ ...defaultFields, type: 'endTied', key: parseDependentKey(row.key, key), value: key });
   if (next !== null) return;
   conditions.push({ key: dependentsMarkerKey(key), version: marker.version, exists: true });
   operations.push({ ...defaultFields, type: 'delete', key: dependentsMarkerKey(key) });

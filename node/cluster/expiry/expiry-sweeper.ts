@@ -7,7 +7,7 @@
  * expiry times are not scanned periodically.
  */
 import { logClockKey, expiryIndexKey, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
-import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { jobOfClaim } from '../../../core/protocol/model/queue.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
@@ -20,7 +20,10 @@ import { interceptWrites } from '../intercept-writes.js';
 const retryMs = 500;
 /** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
 const batchDelayMs = 100;
-const noBytes = new Uint8Array(0);
+const expiryIndexRange = {
+  start: expiryIndexKey(0, new Uint8Array(0)),
+  end: expiryIndexKey(Number.MAX_SAFE_INTEGER, new Uint8Array(0)),
+};
 
 export class ExpirySweeper {
   /**
@@ -105,10 +108,8 @@ export class ExpirySweeper {
   private checkpointClock(partition: number): void {
     const epoch = this.ledEpochs.get(partition);
     if (epoch === undefined) return;
-    const operation = toWriteOperation([
-      { ...defaultFields, type: 'checkpointClock', key: logClockKey, by: 0 },
-    ]);
-    this.local.write(partition, epoch, operation, () => undefined);
+    const operation: TransactionOperation = { ...defaultFields, type: 'checkpointClock', key: logClockKey };
+    this.local.write(partition, epoch, toWriteOperation([operation]), () => undefined);
   }
 
   private scheduleScan(partition: number, ms: number): void {
@@ -128,11 +129,8 @@ export class ExpirySweeper {
     this.checkedForDependents.add(partition);
     // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
     // before deletion.
-    const range = {
-      start: expiryIndexKey(0, noBytes),
-      end: expiryIndexKey(Number.MAX_SAFE_INTEGER, noBytes),
-    };
-    const read = { range, consistency: 'eventual', limit: thresholds.expiredKeysPerWrite } as const;
+    const limit = thresholds.expiredKeysPerWrite;
+    const read = { range: expiryIndexRange, consistency: 'eventual', limit } as const;
     scanFirstRows(this.local, partition, epoch, read, (outcome) => {
       if (outcome.type === 'notApplied') return this.scheduleScan(partition, retryMs);
       const deadlines = outcome.rows.map(({ key }) => parseExpiryIndexKey(key));
@@ -150,11 +148,7 @@ export class ExpirySweeper {
    * Deletes the given expired keys and releases the expired job claims. The primary checks each expiry time
    * again when it executes the write, because the TTL may have been renewed.
    */
-  private deleteExpired(
-    partition: number,
-    epoch: number,
-    due: readonly { at: number; key: Uint8Array }[],
-  ): void {
+  private deleteExpired(partition: number, epoch: number, due: { at: number; key: Uint8Array }[]): void {
     const keys: TransactionOperation[] = [];
     const claims: TransactionOperation[] = [];
     for (const { at, key } of due) {
@@ -168,7 +162,7 @@ export class ExpirySweeper {
     let left = batches.length;
     let isDone = true;
     for (const operations of batches)
-      this.cascades.write(partition, epoch, toWriteOperation(operations), (outcome: WriteOutcome) => {
+      this.cascades.write(partition, epoch, toWriteOperation(operations), (outcome) => {
         isDone &&= outcome.type === 'applied' || outcome.type === 'unchanged';
         left -= 1;
         if (left === 0) this.scheduleScan(partition, isDone ? 0 : retryMs);

@@ -2,7 +2,7 @@
  * Reads a key's version history from the local replica's log: either one specific version, or the latest
  * versions, found by scanning the log backward in chunks.
  */
-import { entryChanges, type EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { entryKey, isMultiKeyEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
 import type {
   HistoryResponse,
@@ -13,7 +13,7 @@ import type {
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';
 
-export type HistoryCallback = (respond: HistoryResponse) => void;
+export type HistoryCallback = (response: HistoryResponse) => void;
 
 /**
  * Number of log entries that one history request scans before it returns a position from which to continue.
@@ -43,13 +43,9 @@ function rejected(detail: string): HistoryResponse {
   return { ...emptyResponse, state: 'refused', detail };
 }
 
-function readVersion(
-  local: LocalReplicas,
-  request: HistoryRequest,
-  { epoch, seq }: Version,
-  done: HistoryCallback,
-): void {
+function readVersion(local: LocalReplicas, request: HistoryRequest, version: Version, done: HistoryCallback) {
   const { partition } = request;
+  const { epoch, seq } = version;
   local.readHistory(partition, { fromSeq: seq, throughSeq: seq, bytesMax: 1 }, (outcome) => {
     if (outcome.type === 'notApplied') return done(rejected(outcome.detail));
     const [entry] = outcome.entries;
@@ -73,12 +69,12 @@ class BackwardScan {
     private readonly local: LocalReplicas,
     private readonly request: HistoryRequest,
     /** Log position at which the backward scan continues: the highest one that has not been scanned yet. */
-    private through: number,
+    private nextSeq: number,
     private readonly done: HistoryCallback,
   ) {}
 
   step(): void {
-    const throughSeq = this.through;
+    const throughSeq = this.nextSeq;
     const fromSeq = Math.max(1, throughSeq - this.chunkEntries + 1);
     const read = { fromSeq, throughSeq, bytesMax: maxChunkBytes };
     this.local.readHistory(this.request.partition, read, (outcome) => this.onChunk(fromSeq, outcome));
@@ -87,37 +83,30 @@ class BackwardScan {
   private onChunk(fromSeq: number, outcome: HistoryReadOutcome): void {
     if (outcome.type === 'notApplied') return this.done(rejected(outcome.detail));
     const { entries, baseSeq, lastSeq } = outcome;
-    if (this.through > lastSeq) {
-      this.through = lastSeq;
+    if (this.nextSeq > lastSeq) {
+      this.nextSeq = lastSeq;
       return this.step();
     }
-    const isTruncated = (entries.at(-1)?.seq ?? 0) < this.through;
-    if (this.through <= baseSeq || (isTruncated && this.chunkEntries === 1)) return this.respond(0);
+    const isTruncated = (entries.at(-1)?.seq ?? 0) < this.nextSeq;
+    if (this.nextSeq <= baseSeq || (isTruncated && this.chunkEntries === 1)) return this.respond(0);
     if (isTruncated) {
       this.chunkEntries = Math.max(1, Math.floor(this.chunkEntries / 8));
       return this.step();
     }
-    for (let at = entries.length - 1; at >= 0; at -= 1) {
-      const entry = entries[at];
-      if (entry === undefined) continue;
-      for (const change of changesIn(entry, this.request, entry.epoch)) this.add(change);
-      if (this.isEnough) return this.respond(entry.seq - 1 > baseSeq ? entry.seq - 1 : 0);
+    for (const entry of entries.toReversed()) {
+      for (const change of changesIn(entry, this.request, entry.epoch)) {
+        this.changes.push(change);
+        this.bytes += change.value.length;
+      }
+      const isFull = this.changes.length >= this.request.limit || this.bytes >= valueBytesMax;
+      if (isFull) return this.respond(entry.seq - 1 > baseSeq ? entry.seq - 1 : 0);
     }
     this.scanned += entries.length;
-    this.through = Math.max(fromSeq, baseSeq + 1) - 1;
-    if (this.through <= baseSeq) return this.respond(0);
-    if (this.scanned >= entriesMax) return this.respond(this.through);
+    this.nextSeq = Math.max(fromSeq, baseSeq + 1) - 1;
+    if (this.nextSeq <= baseSeq) return this.respond(0);
+    if (this.scanned >= entriesMax) return this.respond(this.nextSeq);
     this.chunkEntries = Math.min(maxChunkEntries, this.chunkEntries * 4);
     this.step();
-  }
-
-  private add(change: HistoricalVersion): void {
-    this.changes.push(change);
-    this.bytes += change.value.length;
-  }
-
-  private get isEnough(): boolean {
-    return this.changes.length >= this.request.limit || this.bytes >= valueBytesMax;
   }
 
   private respond(nextSeq: number): void {
@@ -132,16 +121,9 @@ class BackwardScan {
 function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
   const text = toKeyString(key);
   if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(entryKey(entry)) !== text)) return [];
-  return entryChanges(entry)
-    .filter((change) => toKeyString(change.key) === text)
-    .slice(-1)
-    .map((change) => toHistoricalVersion(change, hasValues));
-}
-
-function toHistoricalVersion(
-  { kind, version, created, contentType, value }: EntryChange,
-  hasValue: boolean,
-): HistoricalVersion {
-  const form = { version, isDelete: kind === 'delete', created, contentType };
-  return { ...form, valueBytes: value.length, value: hasValue ? value : noValue };
+  const change = entryChanges(entry).findLast((candidate) => toKeyString(candidate.key) === text);
+  if (change === undefined) return [];
+  const { kind, version, created, contentType, value } = change;
+  const metadata = { version, isDelete: kind === 'delete', created, contentType, valueBytes: value.length };
+  return [{ ...metadata, value: hasValues ? value : noValue }];
 }

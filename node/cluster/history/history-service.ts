@@ -14,18 +14,9 @@ import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { decodeRpcResponse, type PeerRpc } from '../coordinator/peer-rpc.js';
-import type { Clock, LocalReplicas } from '../../ports.js';
+import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { scanHistory } from './history-scan.js';
 import { notApplied } from '../../../core/replication/primary/admission.js';
-
-export interface HistoryServiceOptions {
-  id: WorkerId;
-  clock: Clock;
-  local: LocalReplicas;
-  isConnected: (peer: WorkerId) => boolean;
-  rpc: PeerRpc;
-}
 
 const historyKind = 'history';
 /** Maximum number of concurrent history reads from this worker's clients. */
@@ -57,13 +48,13 @@ export class HistoryService {
   private readonly open = new Set<PendingRead>();
 
   constructor(
-    private readonly options: HistoryServiceOptions,
+    private readonly options: RpcServiceOptions,
     private readonly limits: Limits,
   ) {
     const { rpc, local } = options;
-    rpc.register(historyKind, (body, response) =>
+    rpc.register(historyKind, (body, respond) =>
       scanHistory(local, decode(historyRequestCodec, body), (found) =>
-        response(encode(historyResponseCodec, found)),
+        respond(encode(historyResponseCodec, found)),
       ),
     );
   }
@@ -86,8 +77,7 @@ export class HistoryService {
     if (this.open.size === 0) return;
     const now = this.options.clock.now();
     for (const pending of [...this.open]) {
-      if (pending.deadline <= now)
-        this.finish(pending, { type: 'notApplied', reason: 'unavailable', detail: pending.detail });
+      if (pending.deadline <= now) this.finish(pending, notApplied('unavailable', pending.detail));
       else if (pending.retryAt <= now) this.attempt(pending);
     }
   }
@@ -122,11 +112,8 @@ export class HistoryService {
     if (!this.open.has(pending)) return;
     const { partition, epoch, workers, gone } = round;
     const worker = workers[at];
-    if (worker === undefined) {
-      if (gone === workers.length) this.finish(pending, { type: 'gone' });
-      else this.pause(pending, pending.detail);
-      return;
-    }
+    if (worker === undefined && gone === workers.length) return this.finish(pending, { type: 'gone' });
+    if (worker === undefined) return this.pause(pending, pending.detail);
     const { id, local, rpc, clock } = this.options;
     const request = { ...pending.query, partition, epoch };
     const onResponse = (response: HistoryResponse | null): void => {

@@ -7,15 +7,10 @@ import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { WorkerInbox } from '../../ports.js';
+import type { Gateway } from '../coordinator/gateway.js';
 
-/** The peer events that the coordinator receives. */
-export interface ForwardedRequestInbox {
-  peerConnected(peer: WorkerId): void;
-  peerDisconnected(peer: WorkerId): void;
-  peerMessage(peer: WorkerId, message: PeerMessage): void;
-}
-
-function isForward({ type }: PeerMessage): boolean {
+/** Returns whether a peer message belongs to a client request, as opposed to replication. */
+function isForGateway({ type }: PeerMessage): boolean {
   switch (type) {
     case 'forwardWrite':
     case 'forwardRead':
@@ -34,7 +29,7 @@ function isForward({ type }: PeerMessage): boolean {
 export class PeerMessageDispatcher implements WorkerInbox {
   constructor(
     private readonly worker: WorkerInbox,
-    private readonly forwards: ForwardedRequestInbox,
+    private readonly gateway: Pick<Gateway, 'peerConnected' | 'peerDisconnected' | 'peerMessage'>,
     /**
      * Callback that makes the worker's periodic tick run soon. Called when a controller has sent a request or
      * must be notified of a change.
@@ -44,20 +39,20 @@ export class PeerMessageDispatcher implements WorkerInbox {
 
   peerConnected(peer: PeerBoot): void {
     this.worker.peerConnected(peer);
-    this.forwards.peerConnected(peer.id);
+    this.gateway.peerConnected(peer.id);
     this.wake();
   }
 
   peerDisconnected(peer: WorkerId): void {
     this.worker.peerDisconnected(peer);
-    this.forwards.peerDisconnected(peer);
+    this.gateway.peerDisconnected(peer);
     this.wake();
   }
 
   peerMessages(peer: WorkerId, messages: PeerMessage[]): void {
     const others: PeerMessage[] = [];
     for (const message of messages) {
-      if (isForward(message)) this.forwards.peerMessage(peer, message);
+      if (isForGateway(message)) this.gateway.peerMessage(peer, message);
       else if (message.type !== 'alive') others.push(message);
     }
     if (others.length > 0) this.worker.peerMessages(peer, others);

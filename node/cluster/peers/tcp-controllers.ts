@@ -36,7 +36,7 @@ export class TcpControllers implements Controllers {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       const fields = { controller, type: report.type, reason: error.message };
-      this.logger.error('failed to encode a report', fields);
+      this.logger.error('failed to encode a report for the controller', fields);
     }
   }
 

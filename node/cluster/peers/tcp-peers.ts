@@ -115,8 +115,8 @@ export class TcpPeers implements Peers {
   /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
   checkHandshake(hello: Hello): HandshakeRejection | null {
     if (this.isDialerFor(hello.id)) return 'wrong_direction';
-    const run = this.streams.get(hello.id)?.boot;
-    const isStale = run?.storeId === hello.storeId && run.bootCount > hello.bootCount;
+    const current = this.streams.get(hello.id)?.boot;
+    const isStale = current?.storeId === hello.storeId && current.bootCount > hello.bootCount;
     return isStale ? 'stale_boot' : null;
   }
 
@@ -129,7 +129,12 @@ export class TcpPeers implements Peers {
     stream.keepaliveFrame = aliveFrame;
     stream.handler = {
       frame: (payload) => this.inbox().peerMessages(id, decode(peerFrameCodec, payload)),
-      closed: (end) => this.onClosed(peer, end, onClose),
+      closed: (end) => {
+        onClose(end);
+        if (this.streams.get(id) !== peer) return;
+        this.streams.delete(id);
+        this.inbox().peerDisconnected(id);
+      },
     };
     this.inbox().peerConnected(peer.boot);
     // The handshake includes the peer's record of this worker's latest boot. Process it like a `remembered`
@@ -155,13 +160,6 @@ export class TcpPeers implements Peers {
     });
     this.dialers.set(id, dialer);
     dialer.start();
-  }
-
-  private onClosed(peer: PeerStream, end: StreamClosure, onClose: (end: StreamClosure) => void): void {
-    onClose(end);
-    if (this.streams.get(peer.boot.id) !== peer) return;
-    this.streams.delete(peer.boot.id);
-    this.inbox().peerDisconnected(peer.boot.id);
   }
 }
 

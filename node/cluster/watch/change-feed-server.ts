@@ -4,14 +4,21 @@
  * write commits.
  */
 import {
+  changesRequestCodec,
+  changesResponseCodec,
   emptyLogPosition,
   type ChangesOutcome,
   type PartitionChanges,
   type ChangesRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
+import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import type { PeerRpc } from '../coordinator/peer-rpc.js';
 import { coalesce } from '../event-loop-budget.js';
+
+/** Name of the RPC with which a worker long-polls another worker for committed changes. */
+export const changesRpcKind = 'changes';
 
 /**
  * Maximum time to hold back a long-poll response that already has changes, while other partitions of the same
@@ -56,14 +63,23 @@ export class ChangeFeedServer {
     defer: (run: () => void) => void,
   ) {
     this.scheduleRead = coalesce(defer, () => {
-      for (const waiting of [...this.waiting])
-        if (waiting.changed.size > 0 && waiting.reads === 0) this.readChanged(waiting);
+      for (const poll of [...this.waiting])
+        if (poll.changed.size > 0 && poll.reads === 0) this.readChanged(poll);
     });
+  }
+
+  /** Starts serving the long polls of other workers. */
+  servePeers(rpc: PeerRpc): void {
+    rpc.register(changesRpcKind, (body, respond) =>
+      this.serve(decode(changesRequestCodec, body), (parts) =>
+        respond(encode(changesResponseCodec, { parts, ringVersion: this.local.ring()?.version ?? 0 })),
+      ),
+    );
   }
 
   /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
   serve({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
-    const waiting: PendingPoll = {
+    const poll: PendingPoll = {
       partitions: new Map(partitions.map((requested) => [requested.partition, requested])),
       bytesMax,
       deadline: this.clock.now() + waitMs,
@@ -74,50 +90,46 @@ export class ChangeFeedServer {
       readAt: 0,
       done,
     };
-    this.waiting.add(waiting);
-    this.readChanged(waiting);
+    this.waiting.add(poll);
+    this.readChanged(poll);
   }
 
   tick(): void {
     const now = this.clock.now();
-    for (const waiting of [...this.waiting]) {
-      const { reads, confirmations, parts, readAt, deadline } = waiting;
+    for (const poll of [...this.waiting]) {
+      const { reads, confirmations, parts, readAt, deadline } = poll;
       const isBlocked = reads === confirmations && parts.length > 0 && now - readAt >= quorumWaitMs;
-      if (isBlocked || (reads === 0 && deadline <= now)) this.finish(waiting);
+      if (isBlocked || (reads === 0 && deadline <= now)) this.finish(poll);
     }
   }
 
-  get isIdle(): boolean {
-    return this.waiting.size === 0;
-  }
-
-  private finish(waiting: PendingPoll): void {
-    if (this.waiting.delete(waiting)) waiting.done([...waiting.parts]);
+  private finish(poll: PendingPoll): void {
+    if (this.waiting.delete(poll)) poll.done([...poll.parts]);
   }
 
   /** Reads the partitions that may have changed, and keeps waiting if there is nothing to return. */
-  private readChanged(waiting: PendingPoll): void {
-    const { changed, parts } = waiting;
-    waiting.changed = new Set();
-    waiting.readAt = this.clock.now();
-    waiting.reads = 1;
+  private readChanged(poll: PendingPoll): void {
+    const { changed, parts } = poll;
+    poll.changed = new Set();
+    poll.readAt = this.clock.now();
+    poll.reads = 1;
     let bytes = 0;
     const settle = () => {
-      waiting.reads -= 1;
-      if (waiting.reads > 0) return;
-      if (parts.length > 0 || waiting.deadline <= this.clock.now()) this.finish(waiting);
-      else if (waiting.changed.size > 0) this.readChanged(waiting);
+      poll.reads -= 1;
+      if (poll.reads > 0) return;
+      if (parts.length > 0 || poll.deadline <= this.clock.now()) this.finish(poll);
+      else if (poll.changed.size > 0) this.readChanged(poll);
     };
     for (const partition of changed) {
-      const requested = waiting.partitions.get(partition);
+      const requested = poll.partitions.get(partition);
       if (requested === undefined) continue;
-      waiting.reads += 1;
+      poll.reads += 1;
       // Register before reading, so that no commit is missed.
       this.local.awaitCommit(partition, this.commitListenerFor(partition));
       const { epoch, after } = requested;
-      if (after === null) waiting.confirmations += 1;
-      this.local.readChanges(partition, epoch, { after, bytesMax: waiting.bytesMax }, (outcome) => {
-        if (after === null) waiting.confirmations -= 1;
+      if (after === null) poll.confirmations += 1;
+      this.local.readChanges(partition, epoch, { after, bytesMax: poll.bytesMax }, (outcome) => {
+        if (after === null) poll.confirmations -= 1;
         const part = toPartitionChanges(partition, outcome, after === null);
         if (part !== null && bytes < thresholds.watchResponseBytes) parts.push(part);
         for (const entry of part?.entries ?? []) bytes += entry.length;
@@ -131,8 +143,7 @@ export class ChangeFeedServer {
     let listener = this.commitListeners.get(partition);
     if (listener === undefined) {
       listener = () => {
-        for (const waiting of this.waiting)
-          if (waiting.partitions.has(partition)) waiting.changed.add(partition);
+        for (const poll of this.waiting) if (poll.partitions.has(partition)) poll.changed.add(partition);
         this.scheduleRead();
       };
       this.commitListeners.set(partition, listener);
@@ -143,18 +154,18 @@ export class ChangeFeedServer {
 
 /**
  * Converts the result of reading a partition's log to its element in the long-poll response, or to null if
- * there is nothing to report. If `isFirst` is true, the caller asked for the current log position, which is
- * reported even without entries.
+ * there is nothing to report. If `wantsPosition` is true, the caller asked for the current log position,
+ * which is reported even without entries.
  */
 function toPartitionChanges(
   partition: number,
   outcome: ChangesOutcome,
-  isFirst: boolean,
+  wantsPosition: boolean,
 ): PartitionChanges | null {
   const nothing = { partition, entries: [], through: emptyLogPosition, detail: '' };
   if (outcome.type === 'gone') return { ...nothing, state: 'gone' };
   if (outcome.type === 'notApplied') return { ...nothing, state: 'refused', detail: outcome.detail };
   const { entries, through } = outcome;
-  if (entries.length === 0 && !isFirst) return null;
+  if (entries.length === 0 && !wantsPosition) return null;
   return { ...nothing, state: 'found', entries: entries.map(({ bytes }) => bytes), through };
 }

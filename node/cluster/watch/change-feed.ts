@@ -15,25 +15,18 @@ import { encode } from '../../../core/protocol/wire/wire.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
-import { decodeRpcResponse, type PeerRpc } from '../coordinator/peer-rpc.js';
+import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { routeToPrimary } from '../coordinator/route.js';
-import type { Clock, LocalReplicas } from '../../ports.js';
-import type { ChangeFeedServer } from './change-feed-server.js';
+import { changesRpcKind, type ChangeFeedServer } from './change-feed-server.js';
 import { coalesce } from '../event-loop-budget.js';
 
-export const changesRpcKind = 'changes';
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
 const waitMs = 2_000;
 const responseTimeoutMs = 1_500;
 const retryMs = 50;
 
-export interface ChangeFeedOptions {
-  id: WorkerId;
-  clock: Clock;
+export interface ChangeFeedOptions extends RpcServiceOptions {
   checksum: Checksum;
-  local: LocalReplicas;
-  isConnected: (peer: WorkerId) => boolean;
-  rpc: PeerRpc;
   server: ChangeFeedServer;
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
@@ -63,7 +56,7 @@ interface PartitionFeed {
   retryAt: number;
 }
 
-type Group = ChangesRequest['partitions'];
+type PolledPartitions = ChangesRequest['partitions'];
 
 export class ChangeFeed {
   private readonly feeds = new Map<number, PartitionFeed>();
@@ -88,8 +81,7 @@ export class ChangeFeed {
    * partition has not been added, and null if its starting position is not known yet.
    */
   positionOf(partition: number): Version | null | undefined {
-    const feed = this.feeds.get(partition);
-    return feed === undefined ? undefined : feed.position;
+    return this.feeds.get(partition)?.position;
   }
 
   add(partition: number, position: Version | null): void {
@@ -136,13 +128,13 @@ export class ChangeFeed {
   /** Polls all partitions that have no request in flight, with one request per primary. */
   private poll(): void {
     if (this.isPaused) return;
-    for (const [worker, group] of this.groups()) this.pollWorker(worker, group);
+    for (const [worker, group] of this.partitionsByPrimary()) this.pollWorker(worker, group);
   }
 
-  private groups(): Map<WorkerId, Group> {
+  private partitionsByPrimary(): Map<WorkerId, PolledPartitions> {
     const { local, id, clock } = this.options;
     const ring = local.ring();
-    const groups = new Map<WorkerId, Group>();
+    const groups = new Map<WorkerId, PolledPartitions>();
     const now = clock.now();
     for (const [partition, feed] of this.feeds) {
       const record = ring?.partitions[partition];
@@ -161,7 +153,7 @@ export class ChangeFeed {
     return groups;
   }
 
-  private pollWorker(worker: WorkerId, partitions: Group): void {
+  private pollWorker(worker: WorkerId, partitions: PolledPartitions): void {
     const { id, rpc, server } = this.options;
     this.listener.sending?.();
     this.lastRequestNumber += 1;
@@ -173,8 +165,7 @@ export class ChangeFeed {
       feed.primary = worker;
     }
     const request = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
-    const onResponse = (parts: readonly PartitionChanges[] | null) =>
-      this.onResponse(number, partitions, parts);
+    const onResponse = (parts: PartitionChanges[] | null) => this.onResponse(number, partitions, parts);
     if (worker === id) return server.serve(request, onResponse);
     const body = encode(changesRequestCodec, request);
     rpc.call(worker, changesRpcKind, body, waitMs + responseTimeoutMs, (response) =>
@@ -186,7 +177,7 @@ export class ChangeFeed {
    * Handles a primary's response to a long poll. `parts` has the changes per partition, or is null if the
    * request failed.
    */
-  private onResponse(number: number, requested: Group, parts: readonly PartitionChanges[] | null): void {
+  private onResponse(number: number, requested: PolledPartitions, parts: PartitionChanges[] | null): void {
     const now = this.options.clock.now();
     const requestedFrom = new Map<number, Version | null>();
     for (const { partition, after } of requested) {
@@ -210,11 +201,8 @@ export class ChangeFeed {
    * Delivers the new log entries that a primary returned for one partition. `after` is the log position that
    * the request started from, or null if it asked for the current position.
    */
-  private applyChanges(
-    { partition, state, entries, through }: PartitionChanges,
-    after: Version | null,
-    now: number,
-  ): void {
+  private applyChanges(changes: PartitionChanges, after: Version | null, now: number): void {
+    const { partition, state, entries, through } = changes;
     const feed = this.feeds.get(partition);
     if (feed === undefined) return;
     if (state === 'refused') {
@@ -229,12 +217,9 @@ export class ChangeFeed {
       position !== null && (after === null || after.seq > position.seq || through.seq <= position.seq);
     if (isDiscontinuous && isRuleEnabled('feed-without-gaps')) return;
     // Drop entries that were already delivered, for example by a previous primary.
-    const fresh = this.parsed(entries).filter(({ seq }) => position !== null && seq > position.seq);
+    const parsed = entries.map((bytes) => parseEntry(bytes, this.options.checksum));
+    const fresh = parsed.filter(({ seq }) => position !== null && seq > position.seq);
     feed.position = through;
     this.listener.changes(partition, fresh, through);
-  }
-
-  private parsed(entries: readonly Uint8Array[]): Entry[] {
-    return entries.map((bytes) => parseEntry(bytes, this.options.checksum));
   }
 }

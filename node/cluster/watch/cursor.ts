@@ -34,13 +34,8 @@ export function formatCursor(
   positions: PartitionLogPositions,
 ): string {
   const isCached = cached.positions === positions && cached.partitionCount === partitionCount;
-  if (!isCached || cached.clusterId !== clusterId)
-    cached = {
-      clusterId,
-      partitionCount,
-      positions,
-      text: encodeCursor(clusterId, partitionCount, positions),
-    };
+  if (isCached && cached.clusterId === clusterId) return cached.text;
+  cached = { clusterId, partitionCount, positions, text: encodeCursor(clusterId, partitionCount, positions) };
   return cached.text;
 }
 

@@ -107,6 +107,10 @@ export class ChangeFeedFreshnessTracker {
     }
   }
 
+  /**
+   * Returns whether the change feed is verified to be up to date for these partitions. That means that it has
+   * delivered every write that was acknowledged while the logical clock was at most `round`.
+   */
   isConfirmed(partitions: readonly number[], round: number): boolean {
     return partitions.every((partition) => (this.states.get(partition)?.confirmedRound ?? 0) >= round);
   }

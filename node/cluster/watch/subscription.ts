@@ -11,6 +11,7 @@ import { extractChanges, type Change } from './change.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
 import type { PartitionLogPositions } from './cursor.js';
 import type { Watch, WatchRequest, WatchSink } from '../../ports.js';
+import type { ChangeFeedFreshnessTracker } from './feed-freshness.js';
 
 /** The change feed that all watches on a worker share, as seen by one watch subscription. */
 export interface SharedChangeFeed {
@@ -25,16 +26,8 @@ export interface SharedChangeFeed {
    */
   positionsOf(partitions: readonly number[]): PartitionLogPositions;
   leave(subscription: Subscription): void;
-  /**
-   * Current value of the logical clock that is used to check whether the change feed is up to date. See
-   * `ChangeFeedFreshnessTracker`.
-   */
-  readonly round: number;
-  /**
-   * Returns whether the change feed is verified to be up to date for these partitions. That means that it has
-   * delivered every write that was acknowledged while the logical clock was at most `round`.
-   */
-  isConfirmed(partitions: readonly number[], round: number): boolean;
+  /** Tracks whether the shared change feed is verified to be up to date. */
+  readonly freshness: Pick<ChangeFeedFreshnessTracker, 'round' | 'isConfirmed'>;
   /**
    * Verifies with the primaries that the change feed is up to date for the subscription's partitions, then
    * calls the subscription's `notifyIfLive`.
@@ -82,7 +75,7 @@ export class Subscription implements Watch {
 
   start(): void {
     const { partitions, since, confirmsLazily = false } = this.request;
-    this.startRound = this.shared.round;
+    this.startRound = this.shared.freshness.round;
     if (!confirmsLazily) this.shared.requestConfirmation(this);
     for (const partition of partitions) this.behind.set(partition, since?.get(partition) ?? null);
     for (const partition of partitions) this.tryToFollow(partition);
@@ -90,7 +83,7 @@ export class Subscription implements Watch {
   }
 
   isConfirmed(): boolean {
-    this.wasConfirmed ||= this.shared.isConfirmed(this.request.partitions, this.startRound);
+    this.wasConfirmed ||= this.shared.freshness.isConfirmed(this.request.partitions, this.startRound);
     return this.wasConfirmed;
   }
 
@@ -201,8 +194,7 @@ export class Subscription implements Watch {
     if (position === undefined || this.isPaused || this.isFinished) return;
     const shared = this.shared.positionOf(partition);
     if (shared === null) return;
-    const isBehind = position !== null && position.seq < shared.seq;
-    if (isBehind) {
+    if (position !== null && position.seq < shared.seq) {
       if (this.catchUpFeed.positionOf(partition) === undefined) this.catchUpFeed.add(partition, position);
       return;
     }
@@ -225,9 +217,9 @@ export class Subscription implements Watch {
     const isWatched = (key: string) =>
       watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text));
     const changes = taken.flatMap((entry) => extractChanges(entry, isWatched));
-    const continues = changes.length === 0 || this.sink.changes(changes);
+    const hasCapacity = changes.length === 0 || this.sink.changes(changes);
     this.tryToFollow(partition);
-    if (continues) this.notifyIfLive();
+    if (hasCapacity) this.notifyIfLive();
     else this.pause();
   }
 

@@ -20,7 +20,7 @@ import { coalesce } from '../event-loop-budget.js';
  */
 const bytesPerCostUnit = 16 * 1024;
 /** Approximate memory overhead of each batch of changes that is queued for delivery, in bytes. */
-const partOverheadBytes = 1024;
+const batchOverheadBytes = 1024;
 /**
  * How long a partition's change feed keeps running after its last watcher leaves, in milliseconds.
  * Long-polling clients return soon, and restarting the feed each time would pile up pending requests on other
@@ -28,7 +28,7 @@ const partOverheadBytes = 1024;
  */
 const unwatchedMs = 5_000;
 
-interface Part {
+interface QueuedBatch {
   partition: number;
   entries: readonly Entry[];
   through: Version;
@@ -50,7 +50,7 @@ interface Delivery {
 
 export class WatchHub implements SharedChangeFeed {
   private readonly feed: ChangeFeed;
-  private readonly freshness: ChangeFeedFreshnessTracker;
+  readonly freshness: ChangeFeedFreshnessTracker;
   /**
    * Subscriptions that are waiting for the primaries to confirm that the change feed has missed no writes.
    */
@@ -62,14 +62,14 @@ export class WatchHub implements SharedChangeFeed {
   /**
    * When the last watcher of a partition left. Contains only partitions whose change feed is still running.
    */
-  private readonly unwatched = new Map<number, number>();
+  private readonly unwatchedSince = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
   /**
    * Cached result of the last {@link positionsOf} call. Reset to null when any partition's log position
    * changes.
    */
   private cachedPositions: { partitions: readonly number[]; positions: PartitionLogPositions } | null = null;
-  private parts: Part[] = [];
+  private queue: QueuedBatch[] = [];
   private queuedBytes = 0;
   private delivery: Delivery | null = null;
   private readonly scheduleDelivery: () => void;
@@ -100,17 +100,9 @@ export class WatchHub implements SharedChangeFeed {
     for (const partition of request.partitions) {
       if (!this.watchers.has(partition)) this.startFeed(partition);
       this.watchers.set(partition, (this.watchers.get(partition) ?? 0) + 1);
-      this.unwatched.delete(partition);
+      this.unwatchedSince.delete(partition);
     }
     return subscription;
-  }
-
-  get round(): number {
-    return this.freshness.round;
-  }
-
-  isConfirmed(partitions: readonly number[], round: number): boolean {
-    return this.freshness.isConfirmed(partitions, round);
   }
 
   requestConfirmation(subscription: Subscription): void {
@@ -163,15 +155,15 @@ export class WatchHub implements SharedChangeFeed {
     for (const partition of subscription.request.partitions) {
       const watchers = (this.watchers.get(partition) ?? 1) - 1;
       this.watchers.set(partition, watchers);
-      if (watchers === 0) this.unwatched.set(partition, this.options.clock.now());
+      if (watchers === 0) this.unwatchedSince.set(partition, this.options.clock.now());
     }
   }
 
   private stopUnwatchedFeeds(): void {
     const since = this.options.clock.now() - unwatchedMs;
-    for (const [partition, unwatchedAt] of this.unwatched) {
+    for (const [partition, unwatchedAt] of this.unwatchedSince) {
       if (unwatchedAt > since) continue;
-      this.unwatched.delete(partition);
+      this.unwatchedSince.delete(partition);
       this.watchers.delete(partition);
       this.resetPartition(partition);
       this.feed.remove(partition);
@@ -183,8 +175,8 @@ export class WatchHub implements SharedChangeFeed {
   private resetPartition(partition: number): void {
     this.positions.delete(partition);
     this.cachedPositions = null;
-    this.parts = this.parts.filter((part) => part.partition !== partition);
-    this.queuedBytes = this.parts.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.queue = this.queue.filter((batch) => batch.partition !== partition);
+    this.queuedBytes = this.queue.reduce((sum, { bytes }) => sum + bytes, 0);
     if (this.delivery?.partition === partition) this.delivery = null;
   }
 
@@ -201,14 +193,8 @@ export class WatchHub implements SharedChangeFeed {
     this.freshness.tick();
     for (const subscription of [...this.subscriptions]) subscription.tick();
     const stale = this.freshness.stalePartitions();
-    if (stale.length > 0) this.closeSubscriptionsOf(stale);
-  }
-
-  /**
-   * Closes the subscriptions that include a stale partition, so that their clients reconnect to another
-   * worker.
-   */
-  private closeSubscriptionsOf(stale: readonly number[]): void {
+    if (stale.length === 0) return;
+    // Close the watches that include a stale partition, so that their clients reconnect to another worker.
     for (const subscription of [...this.subscriptions])
       if (stale.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
   }
@@ -226,8 +212,8 @@ export class WatchHub implements SharedChangeFeed {
   }
 
   private enqueue(partition: number, entries: readonly Entry[], through: Version): void {
-    const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, partOverheadBytes);
-    this.parts.push({ partition, entries, through, bytes });
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, batchOverheadBytes);
+    this.queue.push({ partition, entries, through, bytes });
     this.queuedBytes += bytes;
     if (this.queuedBytes > thresholds.watchQueueBytes) this.feed.pause();
     this.deliverQueued();
@@ -244,10 +230,10 @@ export class WatchHub implements SharedChangeFeed {
         left = this.deliver(this.delivery, left);
         continue;
       }
-      const part = this.parts.shift();
-      if (part === undefined) return this.feed.resume();
-      this.queuedBytes -= part.bytes;
-      this.startDelivery(part);
+      const batch = this.queue.shift();
+      if (batch === undefined) return this.feed.resume();
+      this.queuedBytes -= batch.bytes;
+      this.startDelivery(batch);
     }
     this.scheduleDelivery();
   }
@@ -270,7 +256,7 @@ export class WatchHub implements SharedChangeFeed {
     return left;
   }
 
-  private startDelivery({ partition, entries, through }: Part): void {
+  private startDelivery({ partition, entries, through }: QueuedBatch): void {
     if (!this.watchers.has(partition)) return;
     const from = this.positions.get(partition);
     this.positions.set(partition, through);

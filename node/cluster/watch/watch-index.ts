@@ -13,9 +13,7 @@ export class WatchIndex<Watcher> {
 
   add({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
     const texts = isPrefix ? this.prefixesOf(text.length) : this.byKey;
-    const watchers = texts.get(text);
-    if (watchers === undefined) texts.set(text, new Set([watcher]));
-    else watchers.add(watcher);
+    texts.set(text, (texts.get(text) ?? new Set<Watcher>()).add(watcher));
   }
 
   delete({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
@@ -34,11 +32,8 @@ export class WatchIndex<Watcher> {
   }
 
   private prefixesOf(length: number): Map<string, Set<Watcher>> {
-    let texts = this.byPrefix.get(length);
-    if (texts === undefined) {
-      texts = new Map();
-      this.byPrefix.set(length, texts);
-    }
+    const texts = this.byPrefix.get(length) ?? new Map<string, Set<Watcher>>();
+    this.byPrefix.set(length, texts);
     return texts;
   }
 }

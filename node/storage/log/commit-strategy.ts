@@ -74,11 +74,8 @@ export class CommitStrategy {
    */
   recordCommit(ms: number, now: number, batch: BatchSize): void {
     if (isLarge(batch) && ms < largeBatchSampleMs) return;
-    if (ms >= stallMs)
-      this.suspendedUntil = Math.max(
-        this.suspendedUntil,
-        now + Math.min(suspensionFactor * ms, maxSuspensionMs),
-      );
+    const suspensionMs = Math.min(suspensionFactor * ms, maxSuspensionMs);
+    if (ms >= stallMs) this.suspendedUntil = Math.max(this.suspendedUntil, now + suspensionMs);
     if (now < this.suspendedUntil) this.isFast = false;
     this.samples.push(ms);
     if (this.samples.length < windowSize) return;

@@ -9,7 +9,7 @@ import { assert } from '../../../core/assert.js';
 const chunkEntries = 512;
 const maxOffset = 0xffff_fffe;
 /** Sentinel value that marks a log position whose entry is missing from the log file. */
-const hole = 0xffff_ffff;
+const missingEntry = 0xffff_ffff;
 
 interface Chunk {
   firstSeq: number;
@@ -39,10 +39,7 @@ export class EntryIndex {
    */
   push(record: number): void {
     let chunk = this.lastChunk;
-    if (chunk?.count === chunkEntries || (chunk !== undefined && record - chunk.base > maxOffset)) {
-      chunk = undefined;
-    }
-    if (chunk === undefined) {
+    if (chunk === undefined || chunk.count === chunkEntries || record - chunk.base > maxOffset) {
       chunk = { firstSeq: this.last + 1, base: record, count: 0, offsets: new Uint32Array(16) };
       this.add(chunk);
     }
@@ -58,10 +55,9 @@ export class EntryIndex {
     while (this.last < seq) {
       const chunk = this.chunks.at(-1);
       if (chunk === undefined || chunk.count === chunkEntries) {
-        const base = chunk === undefined ? 0 : chunk.base;
-        this.add({ firstSeq: this.last + 1, base, count: 0, offsets: new Uint32Array(16) });
+        this.add({ firstSeq: this.last + 1, base: chunk?.base ?? 0, count: 0, offsets: new Uint32Array(16) });
       } else {
-        this.store(chunk, hole);
+        this.store(chunk, missingEntry);
       }
     }
   }
@@ -95,8 +91,8 @@ export class EntryIndex {
       if (chunk === undefined || seq < chunk.firstSeq) break;
       const end = Math.min(chunk.count, seq - chunk.firstSeq + maxCount - found.length);
       for (let index = seq - chunk.firstSeq; index < end; index += 1) {
-        const offset = chunk.offsets[index] ?? hole;
-        if (offset === hole) return found;
+        const offset = chunk.offsets[index] ?? missingEntry;
+        if (offset === missingEntry) return found;
         found.push(chunk.base + offset);
       }
       seq = chunk.firstSeq + end;
@@ -117,8 +113,8 @@ export class EntryIndex {
       while (chunk.count > 0 && this.last > seq) {
         chunk.count -= 1;
         this.last -= 1;
-        const offset = chunk.offsets[chunk.count] ?? hole;
-        if (offset !== hole) removed.push(chunk.base + offset);
+        const offset = chunk.offsets[chunk.count] ?? missingEntry;
+        if (offset !== missingEntry) removed.push(chunk.base + offset);
       }
       if (chunk.count > 0) break;
       this.chunks.pop();
@@ -136,8 +132,8 @@ export class EntryIndex {
       if (chunk === undefined || chunk.firstSeq > seq) return removed;
       const removedCount = Math.min(chunk.count, seq - chunk.firstSeq + 1);
       for (let index = 0; index < removedCount; index += 1) {
-        const offset = chunk.offsets[index] ?? hole;
-        if (offset !== hole) removed.push(chunk.base + offset);
+        const offset = chunk.offsets[index] ?? missingEntry;
+        if (offset !== missingEntry) removed.push(chunk.base + offset);
       }
       if (removedCount < chunk.count) {
         chunk.offsets = chunk.offsets.slice(removedCount);

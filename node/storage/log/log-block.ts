@@ -71,10 +71,8 @@ function setUint56(bytes: Uint8Array, offset: number, value: number): void {
 }
 
 function getUint56(bytes: Uint8Array, offset: number): number {
-  return (
-    ((bytes[offset] ?? 0) * 0x1_0000 + getUint16(bytes, offset + 1)) * 0x1_0000_0000 +
-    getUint32(bytes, offset + 3)
-  );
+  const high = (bytes[offset] ?? 0) * 0x1_0000 + getUint16(bytes, offset + 1);
+  return high * 0x1_0000_0000 + getUint32(bytes, offset + 3);
 }
 
 function itemOffset(index: number): number {
@@ -82,10 +80,8 @@ function itemOffset(index: number): number {
 }
 
 function headerChecksum(block: Uint8Array, items: number): number {
-  return continueChecksum(
-    block.subarray(blockBytes - items * entryDescriptorBytes),
-    checksum(block.subarray(0, checksumOffset)),
-  );
+  const descriptors = block.subarray(blockBytes - items * entryDescriptorBytes);
+  return continueChecksum(descriptors, checksum(block.subarray(0, checksumOffset)));
 }
 
 function writeHeader(block: Uint8Array, header: BlockHeader): void {
@@ -191,11 +187,8 @@ export class MultiBlockRecordBuilder {
    */
   fits({ bytes }: Entry): boolean {
     const items = this.entries.length + 1;
-    if (items === 1) return true;
-    return (
-      items <= maxRecordItems &&
-      this.bytes + bytes.length + items * entryDescriptorBytes <= maxRecordBlocks * payloadBytes
-    );
+    const totalBytes = this.bytes + bytes.length + items * entryDescriptorBytes;
+    return items === 1 || (items <= maxRecordItems && totalBytes <= maxRecordBlocks * payloadBytes);
   }
 
   add(partition: number, entry: Entry): void {
@@ -311,14 +304,16 @@ export function readEntryBytes(
   const first = payloadBytes - header.items * entryDescriptorBytes;
   const pieceOf = (byte: number) => (byte < first ? 0 : 1 + Math.floor((byte - first) / payloadBytes));
   const from = pieceOf(offset);
-  const blocks: Uint8Array[] = [];
+  const parts: Uint8Array[] = [];
   for (let piece = from; piece <= pieceOf(offset + length - 1); piece += 1) {
     const found = block(piece);
     if (found === null) return null;
-    blocks.push(found);
+    parts.push(found.subarray(blockHeaderBytes, blockHeaderBytes + getUint16(found, 14)));
   }
   const skip = from === 0 ? offset : (offset - first) % payloadBytes;
-  return concatEntryBytes(blocks).subarray(skip, skip + length);
+  const [only] = parts;
+  const joined = parts.length === 1 && only !== undefined ? only : Buffer.concat(parts);
+  return joined.subarray(skip, skip + length);
 }
 
 /** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
@@ -335,13 +330,4 @@ export function markEntriesTruncated(
     if (item.partition === partition && item.seq > seq) block[from] = (block[from] ?? 0) | truncatedFlag;
   });
   writeHeader(block, header);
-}
-
-/** Concatenates the entry bytes of the blocks. */
-function concatEntryBytes(blocks: readonly Uint8Array[]): Uint8Array {
-  const parts = blocks.map((block) =>
-    block.subarray(blockHeaderBytes, blockHeaderBytes + getUint16(block, 14)),
-  );
-  const [only] = parts;
-  return parts.length === 1 && only !== undefined ? only : Buffer.concat(parts);
 }

@@ -4,6 +4,7 @@
  */
 import type {
   AcknowledgedPosition,
+  BootRecord,
   EpochStart,
   PeerBoot,
 } from '../../../core/protocol/messages/log-command.js';
@@ -21,6 +22,22 @@ export interface LocalStoreMetadataRow {
   ring: Uint8Array | null;
 }
 
+/** The single row that records who owns the log file. */
+export interface LocalStoreOwnerRow {
+  /** ID of the worker that owns the local store, or '' if no worker has started on it yet. */
+  worker: string;
+  /**
+   * ID of the installation (deployment) whose controller last confirmed that these database files belong to
+   * it, or '' if no controller has done so.
+   */
+  deploymentId: string;
+  /**
+   * Number of transactions that changed a replica's promised or synced replication epoch. It is part of
+   * `LogState.position`, the counter that reveals a log file that was replaced by an older copy.
+   */
+  changes: number;
+}
+
 export interface ReplicaRow {
   partition: number;
   promisedEpoch: number;
@@ -36,11 +53,16 @@ export interface ReplicaRow {
 
 type StoreFields = [string, string, number, number, number, number, Uint8Array | null];
 type ReplicaFields = [number, number, number, string, number, number, number, number, number, string];
-type PeerFields = [string, string, number, string];
 
 export type StoreColumns = [...StoreFields, number];
 export type ReplicaColumns = [...ReplicaFields, number];
-export type PeerColumns = [...PeerFields, number];
+export type PeerColumns = [id: string, storeId: string, bootCount: number, runId: string, checksum: number];
+export type OwnerColumns = [worker: string, home: string, changes: number, checksum: number];
+export type BootColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
+
+/** SQL that selects the {@link StoreColumns}. */
+export const selectStoreSql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version,
+  ring, checksum FROM store`;
 
 function assertIntact(isIntact: boolean, name: string, subject: string): void {
   if (!isIntact) throw new DataLossError(`${name}: the metadata row of ${subject} is corrupt`);
@@ -112,10 +134,29 @@ export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): 
  * @param name - The file name for the error message.
  * @throws DataLossError if the row is corrupt.
  */
-export function decodePeerBootRow(
-  [id, storeId, bootCount, runId, storedChecksum]: PeerColumns,
-  name: string,
-): PeerBoot {
+export function decodePeerBootRow(columns: PeerColumns, name: string): PeerBoot {
+  const [id, storeId, bootCount, runId, storedChecksum] = columns;
   assertIntact(storedChecksum === checksumOfFields([id, storeId, bootCount, runId]), name, `worker ${id}`);
   return { id, storeId, bootCount, runId };
+}
+
+export function encodeOwnerRow({ worker, deploymentId, changes }: LocalStoreOwnerRow): OwnerColumns {
+  return [worker, deploymentId, changes, checksumOfFields([worker, deploymentId, changes])];
+}
+
+/** Verifies and decodes the owner row. `name` is the file name for errors. @throws DataLossError */
+export function decodeOwnerRow(columns: OwnerColumns, name: string): LocalStoreOwnerRow {
+  const [worker, deploymentId, changes, storedChecksum] = columns;
+  assertIntact(storedChecksum === checksumOfFields([worker, deploymentId, changes]), name, 'the owner');
+  return { worker, deploymentId, changes };
+}
+
+export function encodeBootRow({ bootCount, runId, startPosition }: BootRecord): BootColumns {
+  return [bootCount, runId, startPosition, checksumOfFields([bootCount, runId, startPosition])];
+}
+
+/** Decodes a row that records one start of this worker's process. Returns null if the row is corrupt. */
+export function decodeBootRow([bootCount, runId, startPosition, checksum]: BootColumns): BootRecord | null {
+  const isIntact = checksum === checksumOfFields([bootCount, runId, startPosition]);
+  return isIntact ? { bootCount, runId, startPosition } : null;
 }

@@ -16,15 +16,16 @@ import type {
   LogResult,
   RecoveredLocalStore,
 } from '../../../core/protocol/messages/log-command.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogRecordReader } from './log-record-reader.js';
 import { executeLogCommand, type LogReplica } from './log-commands.js';
 import { currentEntriesView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
 import type { RecordLocation } from './log-slots.js';
-import { encodeStoreRow, type LocalStoreMetadataRow } from './log-columns.js';
+import { encodeStoreRow, type LocalStoreMetadataRow, type ReplicaRow } from './log-columns.js';
 import { emptyLogRows, type LogRows } from './log-rows.js';
-import { assertOwnedByWorker } from './log-identity.js';
+import type { CommitOutcome } from './log-messages.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
 import { applicationIds, migrate, refreshView, type Migration } from '../schema-migration.js';
@@ -54,14 +55,8 @@ export interface LogFileOptions {
 }
 
 /** A replica's state according to the log alone, without the table's state. */
-export interface LogSummary {
-  partition: number;
-  syncedEpoch: number;
-  baseSeq: number;
+export interface LogSummary extends ReplicaRow {
   lastSeq: number;
-  commitSeq: number;
-  snapshotNumber: number;
-  lostLog: boolean;
 }
 
 /** Maximum number of entries located for one read. */
@@ -96,12 +91,12 @@ export class LogFile {
       this.recordReader = new LogRecordReader(this.database);
       const store = this.openStore(options);
       refreshView(this.database, currentEntriesView);
-      this.state = new LogState(this.tables, store, this.tables.ownership.owner());
+      this.state = new LogState(this.tables, store, this.tables.owner());
       const verify = options.verify === true || (options.verify === 'afterUncleanEnd' && !store.endedCleanly);
       this.corruptSeqs = this.state.load(verify ? isValidEntry : null);
     } catch (error) {
       opened?.close();
-      throw toOpenError('the log', error);
+      throw toOpenError('the log file', error);
     }
   }
 
@@ -111,8 +106,7 @@ export class LogFile {
       if (found.clusterId !== clusterId) {
         throw new ForeignStoreError(`the log belongs to cluster ${found.clusterId}, not to ${clusterId}`);
       }
-      const directory = path.dirname(this.database.name);
-      if (worker !== undefined) assertOwnedByWorker(worker, this.tables.ownership.owner(), directory);
+      if (worker !== undefined) this.assertOwnedBy(worker);
       return found;
     }
     const row: LocalStoreMetadataRow = {
@@ -127,6 +121,16 @@ export class LogFile {
     const written = this.tables.commit({ ...emptyLogRows(), store: encodeStoreRow(row) });
     if (written === 'full') throw new StorageError('not enough disk space to create the log');
     return row;
+  }
+
+  /** Checks that the file is unclaimed or belongs to `worker`. @throws ForeignStoreError if it does not. */
+  private assertOwnedBy(worker: string): void {
+    const owner = this.tables.owner().worker;
+    if (!isRuleEnabled('store-matches-worker') || owner === '' || owner === worker) return;
+    throw new ForeignStoreError(
+      `${path.dirname(this.database.name)} belongs to ${owner}, not to ${worker}; it was not modified. ` +
+        'Start each worker with its own data directory or volume',
+    );
   }
 
   get store(): Readonly<LocalStoreMetadataRow> {
@@ -150,17 +154,17 @@ export class LogFile {
 
   /** Number of fixed-size blocks in the log file that are free to be overwritten. */
   get freeSlots(): number {
-    return this.state.freeSlots;
+    return this.state.slots.freeCount;
   }
 
   /** Number of fixed-size blocks in the log file that hold entries which are still needed. */
   get usedSlots(): number {
-    return this.state.usedSlots;
+    return this.state.slots.usedCount;
   }
 
-  /** Returns the number of blocks written since the last call. */
+  /** Returns the number of blocks written since the last call, including those of failed transactions. */
   takeWrittenBlocks(): number {
-    return this.state.takeWrittenBlocks();
+    return this.state.slots.takeWrittenBlocks();
   }
 
   /**
@@ -202,7 +206,7 @@ export class LogFile {
    * in-memory changes if the rows were written, and otherwise rolls them back. Returns whether they were
    * kept.
    */
-  settle(outcome: 'done' | 'full' | 'locked'): boolean {
+  settle(outcome: CommitOutcome): boolean {
     assert(this.staged, 'settle() requires a staged transaction');
     this.staged = false;
     if (outcome !== 'done') {
@@ -278,10 +282,7 @@ export class LogFile {
   }
 
   summaries(): LogSummary[] {
-    return this.state.all().map((replica) => {
-      const { partition, syncedEpoch, baseSeq, commitSeq, snapshotNumber, lostLog, index } = replica;
-      return { partition, syncedEpoch, baseSeq, lastSeq: index.lastSeq, commitSeq, snapshotNumber, lostLog };
-    });
+    return this.state.all().map(({ index, ...row }) => ({ ...row, lastSeq: index.lastSeq }));
   }
 
   /**
@@ -295,42 +296,17 @@ export class LogFile {
     appliedLogTime: (partition: number) => number = () => 0,
   ): RecoveredLocalStore {
     const { storeId, bootCount, leaseMs, ring } = this.store;
-    const replicas = this.state.all().map((replica) => {
-      const { partition, promisedEpoch, syncedEpoch, epochStarts, baseSeq, commitSeq } = replica;
-      const { lostLog, acks } = replica;
+    const replicas = this.summaries().map(({ snapshotNumber: _number, firstRecord: _record, ...replica }) => {
+      const { partition, baseSeq, lastSeq, lostLog } = replica;
       // After the log was lost, the rows left in the table correspond to no log position.
       const [appliedSeq, leftSeq] = lostLog ? [0, applied(partition)] : [applied(partition), 0];
-      const { lastSeq } = replica.index;
       const tail = this.readRange(partition, appliedSeq + 1, lastSeq);
-      return {
-        partition,
-        promisedEpoch,
-        syncedEpoch,
-        epochStarts,
-        baseSeq,
-        lastSeq,
-        commitSeq,
-        appliedSeq,
-        appliedLogTime: appliedLogTime(partition),
-        tail,
-        lostLog,
-        leftSeq,
-        logBytes: lastSeq > baseSeq ? (this.state.loadedBytes.get(partition) ?? 0) : 0,
-        acks,
-      };
+      const logBytes = lastSeq > baseSeq ? (this.state.loadedBytes.get(partition) ?? 0) : 0;
+      return { ...replica, appliedSeq, appliedLogTime: appliedLogTime(partition), tail, leftSeq, logBytes };
     });
-    const { deploymentId } = this.state.ownership;
-    const runs = this.tables.ownership.boots();
-    return {
-      storeId,
-      bootCount,
-      leaseMs,
-      ring,
-      home: deploymentId,
-      runs,
-      peerRuns: this.tables.peerBoots(),
-      replicas,
-    };
+    const home = this.state.ownership.deploymentId;
+    const runs = this.tables.boots();
+    return { storeId, bootCount, leaseMs, ring, home, runs, peerRuns: this.tables.peerBoots(), replicas };
   }
 
   private readRange(partition: number, fromSeq: number, lastSeq: number): Entry[] {

@@ -2,11 +2,6 @@
 import type { LogRows } from './log-rows.js';
 import type { RecordLocation } from './log-slots.js';
 
-export interface StorePaths {
-  log: string;
-  table: string;
-}
-
 export interface LogThreadData {
   path: string;
 }
@@ -17,8 +12,11 @@ export type LogWriterRequest =
   /** Checkpoints the WAL frames that the reader thread's checkpoint left over, while no commit is running. */
   | { type: 'finishCheckpoint' };
 
+/** Outcome of writing a transaction. `full`: the disk is full. `locked`: another process holds a lock. */
+export type CommitOutcome = 'done' | 'full' | 'locked';
+
 export type LogWriterReply =
-  | { type: 'committed'; outcome: 'done' | 'full' | 'locked'; ms: number }
+  | { type: 'committed'; outcome: CommitOutcome; ms: number }
   /** `isComplete` is true if the entire WAL was checkpointed, so that it is reset. */
   | { type: 'checkpointed'; isComplete: boolean };
 

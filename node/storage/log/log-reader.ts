@@ -18,7 +18,7 @@ database.pragma('synchronous = FULL');
 database.pragma('cache_size = -2048');
 const records = new LogRecordReader(database);
 
-function handle(request: LogReaderRequest): void {
+serveRequests((request: LogReaderRequest) => {
   if (request.type === 'checkpoint') {
     tryCheckpoint(database, 'PASSIVE');
     return reply({ type: 'checkpointed' });
@@ -26,10 +26,8 @@ function handle(request: LogReaderRequest): void {
   const { id, partition, fromSeq, locations, maxBytes } = request;
   const packed = packEntries(records.read(partition, fromSeq, locations, maxBytes));
   reply({ type: 'entries', id, packed }, [packed]);
-}
+});
 
 function reply(message: LogReaderReply, transferred: ArrayBuffer[] = []): void {
   parentPort?.postMessage(message, transferred);
 }
-
-serveRequests(handle);

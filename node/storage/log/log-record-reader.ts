@@ -42,9 +42,9 @@ export class LogRecordReader {
       const record = this.find(location);
       if (record === null) break;
       for (const item of record.items) {
-        const { partition: owner, seq, isTruncated, length } = item;
+        const { seq, isTruncated, length } = item;
         const expected = fromSeq + entries.length;
-        if (owner !== partition || seq !== expected || isTruncated) continue;
+        if (item.partition !== partition || seq !== expected || isTruncated) continue;
         byteCount += length;
         if (byteCount > maxBytes && entries.length > 0) return entries;
         const bytes = this.copyEntryBytes(record, item);
@@ -66,25 +66,19 @@ export class LogRecordReader {
     return { location, header, items: readEntryDescriptors(block, header), blocks: new Map([[0, block]]) };
   }
 
-  private block(
-    { record, slots }: RecordLocation,
-    piece: number,
-  ): { block: Uint8Array; header: BlockHeader } | null {
+  private block({ record, slots }: RecordLocation, piece: number) {
     const block = this.statement.get(slots[piece] ?? missingSlot);
-    const header = block === undefined ? null : parseHeader(block, record);
-    return block === undefined || header?.record !== record || header.piece !== piece
-      ? null
-      : { block, header };
+    if (block === undefined) return null;
+    const header = parseHeader(block, record);
+    return header.record === record && header.piece === piece ? { block, header } : null;
   }
 
   /**
    * Returns a copy of a log entry's bytes, or null if one of its blocks has been reused. The bytes are copied
    * because a view would keep entire blocks in memory.
    */
-  private copyEntryBytes(
-    { location, header, blocks }: LoadedRecord,
-    item: LogEntryDescriptor,
-  ): Uint8Array | null {
+  private copyEntryBytes(record: LoadedRecord, item: LogEntryDescriptor): Uint8Array | null {
+    const { location, header, blocks } = record;
     const bytes = readEntryBytes(header, item, (piece) => {
       const block = blocks.get(piece) ?? this.block(location, piece)?.block ?? null;
       if (block !== null) blocks.set(piece, block);

@@ -4,8 +4,7 @@
  * threads.
  */
 import { oldestFormat } from '../../../core/ring/data-format.js';
-import type { PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
-import type { OwnerColumns, BootColumns } from './log-identity.js';
+import type { BootColumns, OwnerColumns, PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
 
 /**
  * A fixed-size block of log entries, and the row number (`slot`) of the `log` table to insert it at or
@@ -37,16 +36,9 @@ export function emptyLogRows(): LogRows {
   return { dataFormat: oldestFormat, ...lists, store: null, owner: null, boot: null };
 }
 
-/** Returns whether there is nothing to write. */
-export function isEmpty({
-  slots,
-  deletedPartitions,
-  replicas,
-  peerBoots,
-  store,
-  owner,
-  boot,
-}: LogRows): boolean {
-  const rows = slots.length + deletedPartitions.length + replicas.length + peerBoots.length;
-  return rows === 0 && store === null && owner === null && boot === null;
+/** Returns whether a log transaction has no rows to write. */
+export function isEmpty(rows: LogRows): boolean {
+  const { slots, deletedPartitions, replicas, peerBoots, store, owner, boot } = rows;
+  const count = slots.length + deletedPartitions.length + replicas.length + peerBoots.length;
+  return count === 0 && store === null && owner === null && boot === null;
 }

@@ -9,13 +9,15 @@ import { encodedRingDataFormat } from '../../../core/protocol/wire/ring-codec.js
 import type { PeerBoot, BootRecord } from '../../../core/protocol/messages/log-command.js';
 import type { LogReplica, LogTransaction } from './log-commands.js';
 import {
+  encodeBootRow,
+  encodeOwnerRow,
   encodePeerBootRow,
   encodeReplicaRow,
   encodeStoreRow,
-  type ReplicaRow,
   type LocalStoreMetadataRow,
+  type LocalStoreOwnerRow,
+  type ReplicaRow,
 } from './log-columns.js';
-import { encodeOwnerRow, encodeBootRow, type LocalStoreOwnerRow } from './log-identity.js';
 import { emptyLogRows, type LogRows } from './log-rows.js';
 import type { LogTables } from './log-tables.js';
 import { EntryIndex } from './entry-index.js';
@@ -47,7 +49,8 @@ export class LogState implements LogTransaction {
   /** Size of each partition's entries when the file was opened. */
   readonly loadedBytes = new Map<number, number>();
   private readonly replicas = new Map<number, LogReplica>();
-  private readonly slots: LogBlockAllocator;
+  /** Allocates the rows of the `log` table. Other classes may only read its statistics. */
+  readonly slots: LogBlockAllocator;
   /** Rows to be written by the current transaction. */
   private rows: LogRows = emptyLogRows();
   private storeChanged = false;
@@ -90,20 +93,6 @@ export class LogState implements LogTransaction {
     return this.durablePosition;
   }
 
-  /** Number of fixed-size blocks in the log file that are free to be overwritten. */
-  get freeSlots(): number {
-    return this.slots.freeCount;
-  }
-
-  get usedSlots(): number {
-    return this.slots.usedCount;
-  }
-
-  /** Returns the number of blocks written since the last call, including those of failed transactions. */
-  takeWrittenBlocks(): number {
-    return this.slots.takeWrittenBlocks();
-  }
-
   replica(partition: number): LogReplica | undefined {
     return this.replicas.get(partition);
   }
@@ -138,16 +127,17 @@ export class LogState implements LogTransaction {
    */
   private findRecords(): Map<number, number[]> {
     const records = new Map<number, number[]>();
-    let slotsBefore = 0;
+    let previousSlot = 0;
     for (const [slot, block] of this.tables.slots()) {
       // Slots are numbered consecutively. A corrupt number would cause another slot to be overwritten.
-      if (slot !== slotsBefore + 1) throw new DataLossError(`slot ${slotsBefore + 1} of the log is missing`);
-      slotsBefore = slot;
+      if (slot !== previousSlot + 1)
+        throw new DataLossError(`row ${previousSlot + 1} of the log file is missing`);
+      previousSlot = slot;
       const header = readBlockHeader(block);
       const { record, piece, pieces } = header;
       if (piece === 0) this.slots.registerBlock(record, header.items);
       if (records.get(record)?.[piece] !== undefined)
-        throw new DataLossError(`two blocks of the log are piece ${piece} of record ${record}`);
+        throw new DataLossError(`the log file contains block ${piece} of record ${record} twice`);
       const isNeeded =
         pieces > 1 ||
         readEntryDescriptors(block, header).some((item) => this.findLiveReplica(record, item) !== null);
@@ -168,12 +158,10 @@ export class LogState implements LogTransaction {
    * Returns the replica whose log contains a stored entry, or null if the entry has been truncated or
    * compacted.
    */
-  private findLiveReplica(
-    record: number,
-    { partition, isTruncated: isCut, seq }: LogEntryDescriptor,
-  ): LogReplica | null {
+  private findLiveReplica(record: number, descriptor: LogEntryDescriptor): LogReplica | null {
+    const { partition, isTruncated, seq } = descriptor;
     const replica = this.replicas.get(partition);
-    if (replica === undefined || isCut) return null;
+    if (replica === undefined || isTruncated) return null;
     return record >= replica.firstRecord && seq > replica.baseSeq ? replica : null;
   }
 
@@ -190,7 +178,7 @@ export class LogState implements LogTransaction {
     const first = blocks[0] ?? new Uint8Array(0);
     const header = readBlockHeader(first);
     if (header.record !== record || header.piece !== 0)
-      throw new DataLossError(`record ${record} of the log is stored in the wrong slot`);
+      throw new DataLossError(`record ${record} of the log file is stored in the wrong row`);
     let live = 0;
     for (const item of readEntryDescriptors(first, header)) {
       const replica = this.findLiveReplica(record, item);
@@ -303,10 +291,9 @@ export class LogState implements LogTransaction {
   }
 
   saveRing(version: number, bytes: Uint8Array): void {
-    // Copy the bytes, which may be a view into another buffer. They are rewritten with every change of the
-    // row.
     if (version <= this.storeRow.ringVersion) return;
     this.rows.dataFormat = Math.max(this.rows.dataFormat, encodedRingDataFormat(bytes));
+    // Copy the bytes, which may be a view into another buffer. They are rewritten whenever the row changes.
     this.changeStore({ ringVersion: version, ring: new Uint8Array(bytes) });
   }
 

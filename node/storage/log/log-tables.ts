@@ -1,70 +1,69 @@
 /** SQL access to the log file's tables: prepared statements, and the transaction that writes staged rows. */
 import type Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
+import type { BootRecord, PeerBoot } from '../../../core/protocol/messages/log-command.js';
 import { maxTrackedLocalStores } from '../../../core/replication/state/peer-boot-history.js';
 import {
+  decodeBootRow,
+  decodeOwnerRow,
   decodePeerBootRow,
   decodeReplicaRow,
   decodeStoreRow,
+  selectStoreSql,
+  type BootColumns,
+  type LocalStoreMetadataRow,
+  type LocalStoreOwnerRow,
+  type OwnerColumns,
   type PeerColumns,
   type ReplicaColumns,
   type ReplicaRow,
   type StoreColumns,
-  type LocalStoreMetadataRow,
 } from './log-columns.js';
-import { LogIdentity } from './log-identity.js';
 import { isEmpty, type LogRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
 import { migrateForDataFormat } from '../schema-migration.js';
 import { isDiskFullError, toStorageError, withStorageError } from '../storage-error.js';
 
+/** Number of most recent process starts that the log file keeps a record of. */
+export const maxRecordedBoots = 64;
+
+function prepareStatements(database: Database.Database) {
+  return {
+    begin: database.prepare('BEGIN IMMEDIATE'),
+    commit: database.prepare('COMMIT'),
+    rollback: database.prepare('ROLLBACK'),
+    insertBlock: database.prepare<[number, Uint8Array]>('INSERT INTO log VALUES (?, ?)'),
+    overwriteBlock: database.prepare<[Uint8Array, number]>('UPDATE log SET block = ? WHERE slot = ?'),
+    selectBlock: database.prepare<[number], Uint8Array>('SELECT block FROM log WHERE slot = ?').pluck(),
+    putReplica: database.prepare<ReplicaColumns>(
+      'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
+    ),
+    deleteReplica: database.prepare<[number]>('DELETE FROM replicas WHERE partition = ?'),
+    putPeerBoot: database.prepare<PeerColumns>('INSERT OR REPLACE INTO peer_runs VALUES (?, ?, ?, ?, ?)'),
+    prunePeerBoots: database.prepare<[string, string, number]>(
+      `DELETE FROM peer_runs WHERE id = ? AND rowid NOT IN
+        (SELECT rowid FROM peer_runs WHERE id = ? ORDER BY rowid DESC LIMIT ?)`,
+    ),
+    putStore: database.prepare<StoreColumns>(
+      'INSERT OR REPLACE INTO store VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?)',
+    ),
+    putOwner: database.prepare<OwnerColumns>('INSERT OR REPLACE INTO owner VALUES (1, ?, ?, ?, ?)'),
+    putBoot: database.prepare<BootColumns>('INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)'),
+    pruneBoots: database.prepare<[number]>('DELETE FROM runs WHERE boot_count <= ?'),
+  };
+}
+
 export class LogTables {
-  private readonly beginStatement;
-  private readonly commitStatement;
-  private readonly rollbackStatement;
-  private readonly insertStatement;
-  private readonly overwriteStatement;
-  private readonly blockStatement;
-  private readonly replicaStatement;
-  private readonly deleteReplicaStatement;
-  private readonly peerStatement;
-  private readonly prunePeersStatement;
-  private readonly storeStatement;
   private readonly sync;
-  readonly ownership: LogIdentity;
+  private readonly statements;
 
   constructor(
     private readonly database: Database.Database,
     private readonly migrations = logMigrations,
   ) {
     this.sync = new LogSync(database);
-    this.ownership = new LogIdentity(database);
-    this.beginStatement = database.prepare('BEGIN IMMEDIATE');
-    this.commitStatement = database.prepare('COMMIT');
-    this.rollbackStatement = database.prepare('ROLLBACK');
-    this.insertStatement = database.prepare<[number, Uint8Array]>('INSERT INTO log VALUES (?, ?)');
-    this.overwriteStatement = database.prepare<[Uint8Array, number]>(
-      'UPDATE log SET block = ? WHERE slot = ?',
-    );
-    this.blockStatement = database
-      .prepare<[number], Uint8Array>('SELECT block FROM log WHERE slot = ?')
-      .pluck();
-    this.replicaStatement = database.prepare<ReplicaColumns>(
-      'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
-    );
-    this.deleteReplicaStatement = database.prepare<[number]>('DELETE FROM replicas WHERE partition = ?');
-    this.peerStatement = database.prepare<PeerColumns>(
-      'INSERT OR REPLACE INTO peer_runs VALUES (?, ?, ?, ?, ?)',
-    );
-    this.prunePeersStatement = database.prepare<[string, string, number]>(
-      `DELETE FROM peer_runs WHERE id = ? AND rowid NOT IN
-        (SELECT rowid FROM peer_runs WHERE id = ? ORDER BY rowid DESC LIMIT ?)`,
-    );
-    this.storeStatement = database.prepare<StoreColumns>(
-      'INSERT OR REPLACE INTO store VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?)',
-    );
+    this.statements = prepareStatements(database);
   }
 
   /**
@@ -77,9 +76,9 @@ export class LogTables {
   commit(rows: LogRows): 'done' | 'full' {
     if (isEmpty(rows)) return 'done';
     try {
-      this.beginStatement.run();
+      this.statements.begin.run();
       this.write(rows);
-      this.commitStatement.run();
+      this.statements.commit.run();
       this.sync.sync();
       return 'done';
     } catch (error) {
@@ -91,30 +90,34 @@ export class LogTables {
 
   private write(rows: LogRows): void {
     const { dataFormat, slots, deletedPartitions, replicas, peerBoots, store, owner, boot } = rows;
+    const { statements } = this;
     migrateForDataFormat(dataFormat, this.database, this.migrations);
     for (const { slot, isNew, block } of slots) {
-      if (isNew) this.insertStatement.run(slot, block);
+      if (isNew) statements.insertBlock.run(slot, block);
       else this.overwrite(slot, block);
     }
-    for (const partition of deletedPartitions) this.deleteReplicaStatement.run(partition);
-    for (const columns of replicas) this.replicaStatement.run(...columns);
+    for (const partition of deletedPartitions) statements.deleteReplica.run(partition);
+    for (const columns of replicas) statements.putReplica.run(...columns);
     for (const columns of peerBoots) {
       const [id] = columns;
-      this.peerStatement.run(...columns);
-      this.prunePeersStatement.run(id, id, maxTrackedLocalStores);
+      statements.putPeerBoot.run(...columns);
+      statements.prunePeerBoots.run(id, id, maxTrackedLocalStores);
     }
-    if (store !== null) this.storeStatement.run(...store);
-    this.ownership.write(owner, boot);
+    if (store !== null) statements.putStore.run(...store);
+    if (owner !== null) statements.putOwner.run(...owner);
+    if (boot === null) return;
+    statements.putBoot.run(...boot);
+    statements.pruneBoots.run(boot[0] - maxRecordedBoots);
   }
 
   private overwrite(slot: number, block: Uint8Array): void {
-    const { changes } = this.overwriteStatement.run(block, slot);
+    const { changes } = this.statements.overwriteBlock.run(block, slot);
     assert(changes === 1, 'an overwritten slot must exist', { slot });
   }
 
   private rollBack(): void {
     if (this.database.inTransaction)
-      withStorageError('cannot roll back a log transaction', () => this.rollbackStatement.run());
+      withStorageError('cannot roll back a log transaction', () => this.statements.rollback.run());
   }
 
   /** Closes the WAL descriptor. Call it before closing the database. */
@@ -123,32 +126,46 @@ export class LogTables {
   }
 
   block(slot: number): Uint8Array | undefined {
-    return this.blockStatement.get(slot);
+    return this.statements.selectBlock.get(slot);
   }
 
   /** Iterates over all blocks of the log file in row order. Nothing may be written during the iteration. */
   slots(): IterableIterator<[slot: number, block: Uint8Array]> {
-    return this.database
-      .prepare<[], [number, Uint8Array]>('SELECT slot, block FROM log ORDER BY slot')
-      .raw()
-      .iterate();
+    return this.select<[number, Uint8Array]>('SELECT slot, block FROM log ORDER BY slot').iterate();
   }
 
-  /** Returns all replica rows. Like `store` and `peerBoots`, it throws `DataLossError` for a corrupt row. */
+  /** Returns the metadata of all replicas. @throws DataLossError if a row is corrupt. */
   replicas(): ReplicaRow[] {
-    const rows = this.database.prepare<[], ReplicaColumns>('SELECT * FROM replicas ORDER BY partition').raw();
-    return rows.all().map((columns) => decodeReplicaRow(columns, this.database.name));
+    const rows = this.select<ReplicaColumns>('SELECT * FROM replicas ORDER BY partition').all();
+    return rows.map((columns) => decodeReplicaRow(columns, this.database.name));
   }
 
+  /** Returns the file's own metadata, or null if the file is new. @throws DataLossError if it is corrupt. */
   store(): LocalStoreMetadataRow | null {
-    const sql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version, ring, checksum
-      FROM store`;
-    const columns = this.database.prepare<[], StoreColumns>(sql).raw().get();
+    const columns = this.select<StoreColumns>(selectStoreSql).get();
     return columns === undefined ? null : decodeStoreRow(columns, this.database.name);
   }
 
+  /** Returns which worker and deployment own the file. @throws DataLossError if the row is corrupt. */
+  owner(): LocalStoreOwnerRow {
+    const columns = this.select<OwnerColumns>('SELECT worker, home, changes, checksum FROM owner').get();
+    if (columns === undefined) return { worker: '', deploymentId: '', changes: 0 };
+    return decodeOwnerRow(columns, this.database.name);
+  }
+
+  /** Returns the recorded starts of this worker's process, oldest first. Corrupt rows are omitted. */
+  boots(): BootRecord[] {
+    const rows = this.select<BootColumns>('SELECT * FROM runs ORDER BY boot_count').all();
+    return rows.flatMap((columns) => decodeBootRow(columns) ?? []);
+  }
+
+  /** Returns the latest known process starts of other workers. @throws DataLossError if a row is corrupt. */
   peerBoots(): PeerBoot[] {
-    const rows = this.database.prepare<[], PeerColumns>('SELECT * FROM peer_runs ORDER BY rowid').raw();
-    return rows.all().map((columns) => decodePeerBootRow(columns, this.database.name));
+    const rows = this.select<PeerColumns>('SELECT * FROM peer_runs ORDER BY rowid').all();
+    return rows.map((columns) => decodePeerBootRow(columns, this.database.name));
+  }
+
+  private select<Columns>(sql: string): Database.Statement<[], Columns> {
+    return this.database.prepare<[], Columns>(sql).raw();
   }
 }

@@ -10,7 +10,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import { ThreadClock } from '../../../platform/time/thread-clock.js';
 import { configureLog } from './log-file.js';
-import type { LogThreadData, LogWriterReply, LogWriterRequest } from './log-messages.js';
+import type { CommitOutcome, LogThreadData, LogWriterReply, LogWriterRequest } from './log-messages.js';
 import { LogTables } from './log-tables.js';
 import type { LogRows } from './log-rows.js';
 import { busyTimeoutMs } from '../lock-holders.js';
@@ -25,19 +25,16 @@ const tables = new LogTables(database);
 const clock = new ThreadClock();
 
 function handle(request: LogWriterRequest): LogWriterReply {
-  if (request.type === 'finishCheckpoint')
-    return {
-      type: 'checkpointed',
-      isComplete: withStorageError('cannot checkpoint the log file', () =>
-        tryCheckpoint(database, 'PASSIVE'),
-      ),
-    };
+  if (request.type === 'finishCheckpoint') {
+    const finish = () => tryCheckpoint(database, 'PASSIVE');
+    return { type: 'checkpointed', isComplete: withStorageError('cannot checkpoint the log file', finish) };
+  }
   const startedAt = clock.now();
   const outcome = commit(request.rows);
   return { type: 'committed', outcome, ms: clock.since(startedAt) };
 }
 
-function commit(rows: LogRows): 'done' | 'full' | 'locked' {
+function commit(rows: LogRows): CommitOutcome {
   try {
     return tables.commit(rows);
   } catch (error) {

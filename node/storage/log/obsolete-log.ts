@@ -15,7 +15,7 @@ import { encodedRingDataFormat } from '../../../core/protocol/wire/ring-codec.js
 import { obsoleteFormatMessage, oldestFormat } from '../../../core/ring/data-format.js';
 import { applicationIds } from '../schema-migration.js';
 import { ForeignStoreError, DataLossError, isCorruptionError, toOpenError } from '../storage-error.js';
-import { decodeStoreRow, type StoreColumns } from './log-columns.js';
+import { decodeStoreRow, selectStoreSql, type StoreColumns } from './log-columns.js';
 
 /** Lowest schema version of a log file in the oldest supported data format. */
 const oldestSchema = 4;
@@ -37,9 +37,7 @@ function isObsolete(database: Database.Database): boolean {
   const schema = database.pragma('user_version', { simple: true }) as number;
   if (schema > oldestSchema) return false;
   if (schema < oldestSchema - 1) return true;
-  const sql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version, ring, checksum
-    FROM store`;
-  const columns = database.prepare<[], StoreColumns>(sql).raw().get();
+  const columns = database.prepare<[], StoreColumns>(selectStoreSql).raw().get();
   if (schema === oldestSchema) {
     const ring = columns === undefined ? null : decodeStoreRow(columns, database.name).ring;
     return ring !== null && encodedRingDataFormat(ring) < oldestFormat;
@@ -69,7 +67,8 @@ export function rejectObsoleteLogFile(file: string): void {
     database = new Database(alias, { readonly: true });
     rejectObsoleteLog(database, file);
   } catch (error) {
-    if (!isCorruptionError(error) && !(error instanceof DataLossError)) throw toOpenError('the log', error);
+    if (!isCorruptionError(error) && !(error instanceof DataLossError))
+      throw toOpenError('the log file', error);
   } finally {
     database?.close();
     rmSync(scratch, { recursive: true, force: true });

@@ -6,7 +6,7 @@
 import type Database from 'better-sqlite3';
 import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import type { IdempotencyRecord } from '../../ports.js';
-import { hashRecordId, parseIdempotencyBlock, type IdempotencyRow } from './idempotency-blocks.js';
+import { hashRecordId, parseIdempotencyBlock } from './idempotency-blocks.js';
 
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
@@ -25,25 +25,26 @@ interface PartitionIndex {
 /** Number of writes to the table file after which the index of a partition without lookups is evicted. */
 const maxIdleChanges = 256;
 
-class IdempotencyIndex {
+const slotSql = 'SELECT slot FROM replicas WHERE partition = ?';
+const newerSql =
+  'SELECT last_seq, hashes FROM reply_blocks WHERE slot = ? AND last_seq > ? ORDER BY last_seq';
+const oldestSql = 'SELECT min(last_seq) FROM reply_blocks WHERE slot = ?';
+const blockSql = 'SELECT replies, checksum FROM reply_blocks WHERE slot = ? AND last_seq = ?';
+
+/** Looks up the idempotency record of a request. */
+export class IdempotencyReader {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
   private readonly slotStatement;
   private readonly newerStatement;
-  private readonly oldest;
+  private readonly oldestStatement;
+  private readonly blockStatement;
 
   constructor(database: Database.Database) {
-    this.slotStatement = database
-      .prepare<[number], number>('SELECT slot FROM replicas WHERE partition = ?')
-      .pluck();
-    this.newerStatement = database
-      .prepare<[number, number], [lastSeq: number, hashes: Uint8Array]>(
-        'SELECT last_seq, hashes FROM reply_blocks WHERE slot = ? AND last_seq > ? ORDER BY last_seq',
-      )
-      .raw();
-    this.oldest = database
-      .prepare<[number], number | null>('SELECT min(last_seq) FROM reply_blocks WHERE slot = ?')
-      .pluck();
+    this.slotStatement = database.prepare<[number], number>(slotSql).pluck();
+    this.newerStatement = database.prepare<[number, number], [number, Uint8Array]>(newerSql).raw();
+    this.oldestStatement = database.prepare<[number], number | null>(oldestSql).pluck();
+    this.blockStatement = database.prepare<[number, number], [string, number]>(blockSql).raw();
   }
 
   /** Marks the in-memory indexes as outdated. Call it after each write to the table file. */
@@ -54,10 +55,27 @@ class IdempotencyIndex {
       if (upToDateAt <= this.changes - maxIdleChanges) this.partitions.delete(partition);
   }
 
-  /** Returns the partition's slot, and the blocks that may contain a key with this hash, oldest first. */
-  find(partition: number, hash: number): { slot: number; lastSeqs: readonly number[] } {
+  /**
+   * Returns the latest idempotency record whose ID matches `recordId`, or null if there is none. IDs are
+   * compared by the part that `recordIdScope` returns.
+   *
+   * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
+   *   process exits and another replica takes over.
+   */
+  get(partition: number, recordId: string): IdempotencyRecord | null {
+    const scope = recordIdScope(recordId);
     const { slot, blocksByHash } = this.refresh(partition);
-    return { slot, lastSeqs: blocksOf(blocksByHash, hash) };
+    // If a key has two records, the later one applies. The earlier one belongs to an expired request.
+    for (const lastSeq of blocksOf(blocksByHash, hashRecordId(scope)).toReversed()) {
+      const block = this.blockStatement.get(slot, lastSeq);
+      const records = block === undefined ? [] : parseIdempotencyBlock(partition, lastSeq, ...block);
+      const record = records.findLast((candidate) => recordIdScope(candidate.idempotencyKey) === scope);
+      if (record === undefined) continue;
+      const { idempotencyKey, epoch, seq, created, kind, digest, result } = record;
+      const found = { idempotencyKey, version: { epoch, seq }, created, kind, digest };
+      return result === undefined ? found : { ...found, result };
+    }
+    return null;
   }
 
   private refresh(partition: number): PartitionIndex {
@@ -78,7 +96,7 @@ class IdempotencyIndex {
       blocks.push({ lastSeq, hashes });
       for (const hash of hashes) addBlock(blocksByHash, hash, lastSeq);
     }
-    const oldest = this.oldest.get(slot) ?? Infinity;
+    const oldest = this.oldestStatement.get(slot) ?? Infinity;
     const evicted = blocks.findIndex(({ lastSeq }) => lastSeq >= oldest);
     for (const { lastSeq, hashes } of blocks.splice(0, evicted < 0 ? blocks.length : evicted))
       for (const hash of hashes) removeBlock(blocksByHash, hash, lastSeq);
@@ -100,49 +118,4 @@ function removeBlock(blocksByHash: PartitionIndex['blocksByHash'], hash: number,
   const [only] = remaining;
   if (only === undefined) blocksByHash.delete(hash);
   else blocksByHash.set(hash, remaining.length === 1 ? only : remaining);
-}
-
-/** Looks up the idempotency record of a request. */
-export class IdempotencyReader {
-  private readonly index: IdempotencyIndex;
-  private readonly read;
-
-  constructor(database: Database.Database) {
-    this.index = new IdempotencyIndex(database);
-    const sql = 'SELECT replies, checksum FROM reply_blocks WHERE slot = ? AND last_seq = ?';
-    this.read = database.prepare<[number, number], [string, number]>(sql).raw();
-  }
-
-  /** Records that the table has been written to. */
-  changed(): void {
-    this.index.changed();
-  }
-
-  /**
-   * Returns the latest idempotency record whose ID matches `recordId`, or null if there is none. IDs are
-   * compared by the part that `recordIdScope` returns.
-   *
-   * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
-   *   process exits and another replica takes over.
-   */
-  get(partition: number, recordId: string): IdempotencyRecord | null {
-    const scope = recordIdScope(recordId);
-    const record = this.findRecord(partition, scope);
-    if (record === null) return null;
-    const { idempotencyKey, epoch, seq, created, kind, digest, result } = record;
-    const found = { idempotencyKey, version: { epoch, seq }, created, kind, digest };
-    return result === undefined ? found : { ...found, result };
-  }
-
-  private findRecord(partition: number, scope: string): IdempotencyRow | null {
-    // If a key has two records, the later one applies. The earlier one belongs to an expired request.
-    const { slot, lastSeqs } = this.index.find(partition, hashRecordId(scope));
-    for (const lastSeq of lastSeqs.toReversed()) {
-      const block = this.read.get(slot, lastSeq);
-      const records = block === undefined ? [] : parseIdempotencyBlock(partition, lastSeq, ...block);
-      const found = records.findLast((record) => recordIdScope(record.idempotencyKey) === scope);
-      if (found !== undefined) return found;
-    }
-    return null;
-  }
 }

@@ -35,8 +35,7 @@ function convertSlot(database: Database.Database, slot: number): void {
   const records = rows.map((row) => ({ ...row, created: row.created === 1 }));
   new IdempotencyBlocks(database).add(partition, slot, records);
   // A corrupt row must stay detectable, or a retry could be applied twice.
-  const corrupt = records.filter(
-    (record) => idempotencyRecordChecksum(partition, record) !== record.checksum,
-  );
-  for (const { seq } of corrupt) database.prepare(invalidateSql).run(slot, seq);
+  for (const record of records)
+    if (idempotencyRecordChecksum(partition, record) !== record.checksum)
+      database.prepare(invalidateSql).run(slot, record.seq);
 }

@@ -8,18 +8,17 @@
  */
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
-import { toStorageError } from '../storage-error.js';
+import { withStorageError } from '../storage-error.js';
 import { parseIdempotencyBlock } from './idempotency-blocks.js';
-import { snapshotRecordCodec, type SnapshotRecord, logTimeRecord, toSnapshotRecord } from './table-row.js';
-
-type RowColumns = [Uint8Array, number, number, string, Uint8Array, number];
+import { snapshotRecordCodec, type RowColumns, logTimeRecord, toSnapshotRecord } from './table-row.js';
 
 export interface SnapshotChunk {
   rows: Uint8Array;
   last: boolean;
 }
 
-const rowsSql = `SELECT key, epoch, seq, content_type, value, checksum FROM rows
+const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM replicas WHERE partition = ?';
+const rowsSql = `SELECT key, epoch, seq, content_type, checksum, value FROM rows
   WHERE slot = ? AND key > ? ORDER BY key`;
 const blocksSql = `SELECT last_seq, replies, checksum FROM reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq`;
@@ -48,38 +47,27 @@ export class PartitionSnapshotReader {
       : new Database(source.name, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -1024');
     this.connection.exec('BEGIN');
-    const found = this.connection
-      .prepare<[number], [slot: number, appliedSeq: number, logTime: number]>(
-        'SELECT slot, applied_seq, applied_log_time FROM replicas WHERE partition = ?',
-      )
-      .raw()
-      .get(partition);
-    [this.slot, this.atSeq, this.logTime] = found ?? [0, 0, 0];
-    this.rowStatement = this.connection.prepare<[number, Uint8Array], RowColumns>(rowsSql).raw();
-    this.blockStatement = this.connection
-      .prepare<[number, number], [number, string, number]>(blocksSql)
-      .raw();
+    const { connection } = this;
+    const replica = connection.prepare<[number], [number, number, number]>(replicaSql).raw().get(partition);
+    [this.slot, this.atSeq, this.logTime] = replica ?? [0, 0, 0];
+    this.rowStatement = connection.prepare<[number, Uint8Array], RowColumns>(rowsSql).raw();
+    this.blockStatement = connection.prepare<[number, number], [number, string, number]>(blocksSql).raw();
   }
 
   /** Returns the next chunk of about `maxBytes` bytes, with at least one record. @throws StorageError */
   read(maxBytes: number): SnapshotChunk {
     const writer = new Writer(Math.min(maxBytes, 1 << 20) + 4_096);
-    try {
+    return withStorageError('cannot read a partition snapshot', () => {
       const last = this.readRows(writer, maxBytes) && this.readIdempotencyRecords(writer, maxBytes);
       return { rows: writer.take(), last };
-    } catch (error) {
-      throw toStorageError('cannot read a partition snapshot', error);
-    }
+    });
   }
 
   private readRows(writer: Writer, maxBytes: number): boolean {
     if (this.rowsDone) return true;
-    for (const [key, epoch, seq, contentType, value, checksum] of this.rowStatement.iterate(
-      this.slot,
-      this.lastKey,
-    )) {
-      const record: SnapshotRecord = { type: 'row', key, epoch, seq, contentType, value, checksum };
-      snapshotRecordCodec.write(writer, record);
+    const rows = this.rowStatement.iterate(this.slot, this.lastKey);
+    for (const [key, epoch, seq, contentType, checksum, value] of rows) {
+      snapshotRecordCodec.write(writer, { type: 'row', key, epoch, seq, contentType, value, checksum });
       this.lastKey = key;
       if (writer.at >= maxBytes) return false;
     }
@@ -87,18 +75,11 @@ export class PartitionSnapshotReader {
     return true;
   }
 
-  private readIdempotencyRecords(writer: Writer, maxBytes: number): boolean {
-    if (!this.readBlocks(writer, maxBytes)) return false;
-    if (this.lastRecordSeq < this.atSeq)
-      snapshotRecordCodec.write(writer, logTimeRecord(this.partition, this.atSeq, this.logTime));
-    return true;
-  }
-
   /**
    * Appends the partition's idempotency records to the snapshot chunk, and returns false if the chunk filled
    * up first. Records are sent individually, so that the receiver does not depend on the storage format.
    */
-  private readBlocks(writer: Writer, maxBytes: number): boolean {
+  private readIdempotencyRecords(writer: Writer, maxBytes: number): boolean {
     const blocks = this.blockStatement.iterate(this.slot, this.lastRecordSeq);
     for (const [lastSeq, text, storedChecksum] of blocks) {
       for (const record of parseIdempotencyBlock(this.partition, lastSeq, text, storedChecksum))
@@ -106,6 +87,8 @@ export class PartitionSnapshotReader {
       this.lastRecordSeq = lastSeq;
       if (writer.at >= maxBytes) return false;
     }
+    if (this.lastRecordSeq < this.atSeq)
+      snapshotRecordCodec.write(writer, logTimeRecord(this.partition, this.atSeq, this.logTime));
     return true;
   }
 

@@ -53,6 +53,9 @@ export interface TableFileOptions {
   migrations?: readonly Migration[];
 }
 
+/** Whether a transaction is synced to disk when it commits, or only by a later checkpoint. */
+type Durability = 'durable' | 'buffered';
+
 export interface ApplyBatch {
   partition: number;
   entries: readonly Entry[];
@@ -69,6 +72,9 @@ export interface StagedChunkId {
 export interface StagedChunk extends StagedChunkId {
   rows: Uint8Array;
 }
+
+export type ApplyOutcome = 'applied' | 'full';
+export type StageOutcome = 'staged' | 'full' | 'malformed';
 
 export class TableFile {
   readonly database: Database.Database;
@@ -103,7 +109,7 @@ export class TableFile {
       this.synced = this.positions();
     } catch (error) {
       opened?.close();
-      throw toOpenError('the table', error);
+      throw toOpenError('the table file', error);
     }
   }
 
@@ -151,9 +157,8 @@ export class TableFile {
 
   /** Returns the partitions that have any data in the file, including staged snapshots. */
   partitions(): number[] {
-    const found = new Set([...this.positions().map(({ partition }) => partition)]);
-    for (const partition of this.slots.stagedPartitions()) found.add(partition);
-    return [...found].sort((a, b) => a - b);
+    const applied = this.slots.all().map(({ partition }) => partition);
+    return [...new Set([...applied, ...this.slots.stagedPartitions()])].sort((a, b) => a - b);
   }
 
   /**
@@ -163,7 +168,7 @@ export class TableFile {
    * @param dataFormat - The data format that the ring has enabled.
    * @throws StorageError
    */
-  apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): 'applied' | 'full' {
+  apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): ApplyOutcome {
     const merged = new Map<number, Entry[]>();
     for (const { partition, entries } of batches) {
       const existing = merged.get(partition);
@@ -228,10 +233,8 @@ export class TableFile {
 
   /** Opens a snapshot of a partition, which the caller must close. @throws StorageError */
   openSnapshot(partition: number): PartitionSnapshotReader {
-    return withStorageError(
-      'cannot open a partition snapshot',
-      () => new PartitionSnapshotReader(this.database, partition),
-    );
+    const open = () => new PartitionSnapshotReader(this.database, partition);
+    return withStorageError('cannot open a partition snapshot', open);
   }
 
   /**
@@ -240,7 +243,7 @@ export class TableFile {
    *
    * @throws StorageError
    */
-  stage(partition: number, chunk: StagedChunk): 'staged' | 'full' | 'malformed' {
+  stage(partition: number, chunk: StagedChunk): StageOutcome {
     const records = parseSnapshotChunk(partition, chunk.atSeq, chunk.rows);
     return records === null ? 'malformed' : this.stageRecords(partition, chunk, records);
   }
@@ -249,14 +252,11 @@ export class TableFile {
    * Stores one chunk of an incoming snapshot like {@link stage}, but takes already parsed and verified
    * records.
    */
-  stageRecords(
-    partition: number,
-    { number, atSeq, chunk, last }: StagedChunkId,
-    records: readonly SnapshotRecord[],
-  ): 'staged' | 'full' | 'malformed' {
+  stageRecords(partition: number, chunkId: StagedChunkId, records: readonly SnapshotRecord[]): StageOutcome {
+    const { number, atSeq, chunk, last } = chunkId;
     const existing = this.slots.stage(partition);
-    const fits = existing?.number === number && existing.atSeq === atSeq && existing.nextChunk === chunk;
-    if (chunk !== 0 && (!fits || existing.complete)) return 'malformed';
+    const isNext = existing?.number === number && existing.atSeq === atSeq && existing.nextChunk === chunk;
+    if (chunk !== 0 && (!isNext || existing.complete)) return 'malformed';
     const write = () => {
       const stage =
         chunk === 0 || existing === undefined ? this.slots.beginStage(partition, number, atSeq) : existing;
@@ -265,9 +265,8 @@ export class TableFile {
       stage.complete = last;
       this.slots.saveStage(stage);
     };
-    return this.transact('cannot store a snapshot chunk', write, last ? 'durable' : 'buffered')
-      ? 'staged'
-      : 'full';
+    const isStored = this.transact('cannot store a snapshot chunk', write, last ? 'durable' : 'buffered');
+    return isStored ? 'staged' : 'full';
   }
 
   /**
@@ -310,13 +309,8 @@ export class TableFile {
       'a staged snapshot must be complete before it is installed',
     );
     this.idempotencyRecords.invalidate(partition);
-    return this.transact(
-      'cannot install a partition snapshot',
-      () => this.slots.installSnapshot(stage),
-      'durable',
-    )
-      ? 'installed'
-      : 'full';
+    const install = () => this.slots.installSnapshot(stage);
+    return this.transact('cannot install a partition snapshot', install, 'durable') ? 'installed' : 'full';
   }
 
   /**
@@ -358,11 +352,7 @@ export class TableFile {
    *
    * @throws FileLockedError, after which it can be retried.
    */
-  private transact(
-    operation: string,
-    work: () => unknown,
-    durability: 'durable' | 'buffered' = 'buffered',
-  ): boolean {
+  private transact(operation: string, work: () => unknown, durability: Durability = 'buffered'): boolean {
     assert(!this.failed, 'a failed table must not be used');
     try {
       if (durability === 'durable') this.database.pragma('synchronous = FULL');

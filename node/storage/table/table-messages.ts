@@ -3,7 +3,7 @@
  */
 import type { Limits } from '../../../core/limits.js';
 import type { AppliedPosition } from '../../ports.js';
-import type { StagedChunk } from './table-file.js';
+import type { ApplyOutcome, StagedChunk, StageOutcome } from './table-file.js';
 
 export interface TableWriterData {
   path: string;
@@ -28,11 +28,11 @@ export type TableRequest =
   | { type: 'close'; id: number };
 
 export interface TableResults {
-  applied: { outcome: 'applied' | 'full' };
+  applied: { outcome: ApplyOutcome };
   synced: { positions: AppliedPosition[] };
   snapshotOpened: { handle: number; atSeq: number };
   snapshotRead: { rows: Uint8Array; last: boolean };
-  staged: { outcome: 'staged' | 'full' | 'malformed' };
+  staged: { outcome: StageOutcome };
   /**
    * Result of installing a snapshot. `logTime` is the timestamp of the latest log entry that the snapshot
    * includes.

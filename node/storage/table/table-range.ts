@@ -11,8 +11,21 @@ type KeyColumns = [hex: string, epoch: number, seq: number, contentType: string]
 
 const noValue = new Uint8Array(0);
 const inRange = 'slot = ? AND key >= ? AND key < ?';
-
 type RangeValues = [slot: number, start: Uint8Array, end: Uint8Array, limit: number];
+type MultiPartitionValues = [start: Uint8Array, end: Uint8Array, limit: number, partitions: string];
+
+const slotSql = 'SELECT slot, applied_seq FROM replicas WHERE partition = ?';
+const countSql = `SELECT count(*) FROM (SELECT 1 FROM rows WHERE ${inRange} ORDER BY key LIMIT ?)`;
+const keyAtOffsetSql = `SELECT key FROM rows WHERE ${inRange} ORDER BY key LIMIT 1 OFFSET ?`;
+const rowsSql = (order: string) => `SELECT key, epoch, seq, content_type, checksum, value FROM rows
+  WHERE ${inRange} ORDER BY key ${order} LIMIT ?`;
+// Scans several partitions in one statement, because running a statement costs more than finding a few keys.
+const multiPartitionSql = (order: string) => `SELECT partition, applied_seq, (
+    SELECT json_group_array(json_array(hex(key), epoch, seq, content_type)) FROM (
+      SELECT key, epoch, seq, content_type FROM rows
+      WHERE replicas.slot > 0 AND slot = replicas.slot AND key >= ? AND key < ?
+      ORDER BY key ${order} LIMIT ?))
+  FROM replicas WHERE partition IN (SELECT value FROM json_each(?))`;
 
 export class TableRangeScanner {
   private readonly slotStatement;
@@ -24,53 +37,27 @@ export class TableRangeScanner {
    * Cached results of the last key scan that covered several partitions in one statement. A partition's
    * result is removed when it is returned.
    */
-  private together: { read: RangeRead; found: Map<number, TableRange> } | null = null;
+  private cachedScan: { read: RangeRead; found: Map<number, TableRange> } | null = null;
 
   constructor(database: Database.Database) {
-    this.slotStatement = database
-      .prepare<[number], [number, number]>('SELECT slot, applied_seq FROM replicas WHERE partition = ?')
-      .raw();
-    const prepareRows = (order: string) =>
-      database
-        .prepare<RangeValues, RowColumns>(
-          `SELECT key, epoch, seq, content_type, checksum, value FROM rows WHERE ${inRange} ORDER BY key ${order} LIMIT ?`,
-        )
-        .raw();
-    this.rowStatements = { forward: prepareRows('ASC'), reverse: prepareRows('DESC') };
-    this.countStatement = database
-      .prepare<RangeValues, number>(
-        `SELECT count(*) FROM (SELECT 1 FROM rows WHERE ${inRange} ORDER BY key LIMIT ?)`,
-      )
-      .pluck();
-    this.keyStatement = database
-      .prepare<RangeValues, Uint8Array>(`SELECT key FROM rows WHERE ${inRange} ORDER BY key LIMIT 1 OFFSET ?`)
-      .pluck();
-    // Scan all partitions in one statement, because running a statement costs more than finding a few keys.
-    const prepareMultiPartition = (order: string) =>
-      database
-        .prepare<
-          [start: Uint8Array, end: Uint8Array, limit: number, partitions: string],
-          MultiPartitionColumns
-        >(
-          `SELECT partition, applied_seq, (
-             SELECT json_group_array(json_array(hex(key), epoch, seq, content_type)) FROM (
-               SELECT key, epoch, seq, content_type FROM rows
-               WHERE replicas.slot > 0 AND slot = replicas.slot AND key >= ? AND key < ?
-               ORDER BY key ${order} LIMIT ?))
-           FROM replicas WHERE partition IN (SELECT value FROM json_each(?))`,
-        )
-        .raw();
-    this.multiPartitionStatements = {
-      forward: prepareMultiPartition('ASC'),
-      reverse: prepareMultiPartition('DESC'),
-    };
+    const inBothOrders = <Values extends unknown[], Columns>(sql: (order: string) => string) => ({
+      forward: database.prepare<Values, Columns>(sql('ASC')).raw(),
+      reverse: database.prepare<Values, Columns>(sql('DESC')).raw(),
+    });
+    this.slotStatement = database.prepare<[number], [number, number]>(slotSql).raw();
+    this.rowStatements = inBothOrders<RangeValues, RowColumns>(rowsSql);
+    this.countStatement = database.prepare<RangeValues, number>(countSql).pluck();
+    this.keyStatement = database.prepare<RangeValues, Uint8Array>(keyAtOffsetSql).pluck();
+    this.multiPartitionStatements = inBothOrders<MultiPartitionValues, MultiPartitionColumns>(
+      multiPartitionSql,
+    );
   }
 
   /**
    * Discards cached results when the read transaction ends, since they no longer match the in-memory state.
    */
   clearScanCache(): void {
-    this.together = null;
+    this.cachedScan = null;
   }
 
   /** Reads a key range of a partition. Must be called inside a read transaction. */
@@ -80,18 +67,16 @@ export class TableRangeScanner {
 
   private readKeys(partition: number, read: RangeRead): TableRange {
     const partitions = read.together ?? [partition];
-    if (this.together?.read !== read || !this.together.found.has(partition))
-      this.together = { read, found: this.readMultiPartition(read, JSON.stringify(partitions)) };
-    const { found } = this.together;
+    if (this.cachedScan?.read !== read || !this.cachedScan.found.has(partition))
+      this.cachedScan = { read, found: this.readMultiPartition(read, JSON.stringify(partitions)) };
+    const { found } = this.cachedScan;
     const table = found.get(partition) ?? { rows: [], count: 0, next: null, appliedSeq: 0 };
     found.delete(partition);
     return table;
   }
 
-  private readMultiPartition(
-    { range, limit, isReverse }: RangeRead,
-    partitions: string,
-  ): Map<number, TableRange> {
+  private readMultiPartition(read: RangeRead, partitions: string): Map<number, TableRange> {
+    const { range, limit, isReverse } = read;
     const statement = this.multiPartitionStatements[isReverse ? 'reverse' : 'forward'];
     const found = new Map<number, TableRange>();
     const all = statement.all(range.start, range.end ?? keyspaceEnd, limit, partitions);
@@ -115,27 +100,17 @@ export class TableRangeScanner {
       const next = count < read.limit ? null : (this.keyStatement.get(...values) ?? null);
       return { ...empty, count, next };
     }
-    const rows = this.rows(partition, values, read);
-    if (rows === 'corrupt') return rows;
-    const next = rows.isComplete ? null : continuationKey(rows.found, 1, read.isReverse);
-    return { ...empty, rows: rows.found, next };
-  }
-
-  private rows(
-    partition: number,
-    values: RangeValues,
-    { isReverse, limit, bytesMax }: RangeRead,
-  ): { found: RangeRow[]; isComplete: boolean } | 'corrupt' {
-    const found: RangeRow[] = [];
+    const rows: RangeRow[] = [];
     let bytes = 0;
-    for (const columns of this.rowStatements[isReverse ? 'reverse' : 'forward'].iterate(...values)) {
+    for (const columns of this.rowStatements[read.isReverse ? 'reverse' : 'forward'].iterate(...values)) {
       const [key, epoch, seq, contentType, checksum, value] = columns;
       if (rowChecksum(partition, { key, epoch, seq, contentType, value }) !== checksum) return 'corrupt';
-      found.push({ key, version: { epoch, seq }, contentType, value });
+      rows.push({ key, version: { epoch, seq }, contentType, value });
       bytes += value.length;
-      if (bytes >= bytesMax) return { found, isComplete: false };
+      // The size limit ends the scan early, whatever the number of rows.
+      if (bytes >= read.bytesMax) return { ...empty, rows, next: continuationKey(rows, 1, read.isReverse) };
     }
-    return { found, isComplete: found.length < limit };
+    return { ...empty, rows, next: continuationKey(rows, read.limit, read.isReverse) };
   }
 }
 

@@ -13,7 +13,7 @@ import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [epoch: number, seq: number, contentType: string, value: Uint8Array, checksum: number];
 
-const slotOfPartition = '(SELECT slot FROM replicas WHERE partition = ?)';
+const isKeyOfPartition = 'slot = (SELECT slot FROM replicas WHERE partition = ?) AND key = ?';
 
 export class TableReader {
   private readonly rowStatement;
@@ -23,19 +23,11 @@ export class TableReader {
   private readonly ranges: TableRangeScanner;
 
   constructor(database: Database.Database) {
-    this.rowStatement = database
-      .prepare<[number, Uint8Array], RowColumns>(
-        `SELECT epoch, seq, content_type, value, checksum FROM rows WHERE slot = ${slotOfPartition} AND key = ?`,
-      )
-      .raw();
-    this.keyStatement = database
-      .prepare<[number, Uint8Array], number>(`SELECT 1 FROM rows WHERE slot = ${slotOfPartition} AND key = ?`)
-      .pluck();
-    this.sizeStatement = database
-      .prepare<[number, Uint8Array], number>(
-        `SELECT length(value) FROM rows WHERE slot = ${slotOfPartition} AND key = ?`,
-      )
-      .pluck();
+    const select = <Result>(columns: string) =>
+      database.prepare<[number, Uint8Array], Result>(`SELECT ${columns} FROM rows WHERE ${isKeyOfPartition}`);
+    this.rowStatement = select<RowColumns>('epoch, seq, content_type, value, checksum').raw();
+    this.keyStatement = select<number>('1').pluck();
+    this.sizeStatement = select<number>('length(value)').pluck();
     this.idempotencyRecords = new IdempotencyReader(database);
     this.ranges = new TableRangeScanner(database);
   }

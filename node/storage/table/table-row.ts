@@ -11,7 +11,6 @@ import {
   stringEnum,
   WireError,
   boolean,
-  type Codec,
   type Decoded,
 } from '../../../core/protocol/wire/wire.js';
 import { maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
@@ -20,6 +19,7 @@ import {
   rowChecksum,
   type StoredIdempotencyRecord,
 } from '../../../platform/row-checksum.js';
+import type { IdempotencyRow } from './idempotency-blocks.js';
 
 /** The result of selecting key, epoch, seq, content_type, checksum and value. */
 export type RowColumns = [
@@ -45,7 +45,7 @@ const idempotencyFields = {
   checksum: u32,
 };
 
-const record = taggedUnion({
+export const snapshotRecordCodec = taggedUnion({
   row: struct({
     key: bytes(maxKeyBytes),
     epoch: positionCodec,
@@ -59,8 +59,7 @@ const record = taggedUnion({
 });
 
 /** One record of a snapshot transfer. A chunk is a concatenation of records. */
-export type SnapshotRecord = Decoded<typeof record>;
-export const snapshotRecordCodec: Codec<SnapshotRecord> = record;
+export type SnapshotRecord = Decoded<typeof snapshotRecordCodec>;
 
 /** Converts a snapshot record that is not a row to an idempotency record. */
 export function toIdempotencyRecord(
@@ -71,10 +70,7 @@ export function toIdempotencyRecord(
 }
 
 /** Converts an idempotency record to a snapshot record, and computes its checksum. */
-export function toSnapshotRecord(
-  partition: number,
-  source: Omit<StoredIdempotencyRecord, 'checksum'>,
-): SnapshotRecord {
+export function toSnapshotRecord(partition: number, source: IdempotencyRow): SnapshotRecord {
   const { result, ...fields } = source;
   const checksum = idempotencyRecordChecksum(partition, source);
   if (result === undefined) return { type: 'reply', ...fields, checksum };

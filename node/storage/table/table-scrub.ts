@@ -6,30 +6,16 @@ import type Database from 'better-sqlite3';
 import { isCorruptionError, toStorageError } from '../storage-error.js';
 import { isValidBlock } from './idempotency-blocks.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
+import type { RowColumns } from './table-row.js';
 
-type RowColumns = [
-  id: number,
-  partition: number | null,
-  key: Uint8Array,
-  epoch: number,
-  seq: number,
-  contentType: string,
-  value: Uint8Array,
-  checksum: number,
-  idByKey: number | null,
-];
-type BlockColumns = [
-  id: number,
-  partition: number | null,
-  lastSeq: number,
-  replies: string,
-  checksum: number,
-];
+/** A row's ID and partition, the ID that the key index has for it, and its content. */
+type ScrubColumns = [id: number, partition: number | null, idByKey: number | null, ...row: RowColumns];
+type BlockColumns = [id: number, partition: number | null, lastSeq: number, json: string, checksum: number];
 
 const rowsSql = `
-SELECT found.id, replicas.partition, found.key, found.epoch, found.seq, found.content_type, found.value,
-  found.checksum, (SELECT id FROM rows AS same INDEXED BY sqlite_autoindex_rows_1
-    WHERE same.slot = found.slot AND same.key = found.key)
+SELECT found.id, replicas.partition, (SELECT id FROM rows AS same INDEXED BY sqlite_autoindex_rows_1
+      WHERE same.slot = found.slot AND same.key = found.key),
+    found.key, found.epoch, found.seq, found.content_type, found.checksum, found.value
 FROM (SELECT * FROM rows WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
@@ -70,7 +56,7 @@ export class TableScrub {
   private lastKey: [slot: number, key: Uint8Array] = [0, new Uint8Array(0)];
 
   constructor(database: Database.Database) {
-    this.rowStatement = database.prepare<[number, number], RowColumns>(rowsSql).raw();
+    this.rowStatement = database.prepare<[number, number], ScrubColumns>(rowsSql).raw();
     this.keyStatement = database
       .prepare<[number, Uint8Array, number], [slot: number, key: Uint8Array, epoch: number]>(keysSql)
       .raw();
@@ -117,12 +103,12 @@ export class TableScrub {
   private stepRows(maxRows: number): Set<number | null> {
     const corrupt = new Set<number | null>();
     const rows = this.rowStatement.all(this.lastId, maxRows);
-    for (const [id, partition, key, epoch, seq, contentType, value, checksum, idByKey] of rows) {
+    for (const [id, partition, idByKey, key, epoch, seq, contentType, checksum, value] of rows) {
       this.lastId = id;
       // Skip the rows of staged and discarded slots.
       if (partition === null) continue;
-      const storedChecksum = rowChecksum(partition, { key, epoch, seq, contentType, value });
-      if (storedChecksum !== checksum || idByKey !== id) corrupt.add(partition);
+      const actualChecksum = rowChecksum(partition, { key, epoch, seq, contentType, value });
+      if (actualChecksum !== checksum || idByKey !== id) corrupt.add(partition);
     }
     this.rows += rows.length;
     if (rows.length < maxRows) this.startPhase('keys');

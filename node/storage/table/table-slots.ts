@@ -62,23 +62,17 @@ export class TableSlots {
   load(): void {
     this.replicas.clear();
     this.stages.clear();
-    for (const columns of this.rawRows<[...ReplicaColumns, number]>('replicas')) {
-      const checksum = columns.pop();
-      const [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] =
-        columns as unknown as ReplicaColumns;
-      this.assertIntact(checksumOfFields(columns) === checksum, `partition ${partition}`);
+    for (const columns of this.verifiedRows<ReplicaColumns>('replicas', 'partition')) {
+      const [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] = columns;
       const replica = { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber };
       this.replicas.set(partition, replica);
     }
-    for (const columns of this.rawRows<[...StageColumns, number]>('stages')) {
-      const checksum = columns.pop();
-      const [partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, idempotencyCount] =
-        columns as unknown as StageColumns;
-      this.assertIntact(checksumOfFields(columns) === checksum, `a stage of partition ${partition}`);
-      const progress = { nextChunk, complete: complete === 1, appliedLogTime, idempotencyCount };
+    for (const columns of this.verifiedRows<StageColumns>('stages', 'the incoming snapshot of partition')) {
+      const [partition, number, slot, atSeq, nextChunk, done, appliedLogTime, idempotencyCount] = columns;
+      const progress = { nextChunk, complete: done === 1, appliedLogTime, idempotencyCount };
       this.stages.set(partition, { partition, number, slot, atSeq, ...progress });
     }
-    this.discarded = this.rawRows<[number]>('discarded_slots').map(([slot]) => slot);
+    this.discarded = this.database.prepare<[], number>('SELECT slot FROM discarded_slots').pluck().all();
     const used = [...this.replicas.values(), ...this.stages.values()].map(({ slot }) => slot);
     const all = [...used, ...this.discarded];
     this.assertIntact(new Set(all).size === all.length, 'a slot');
@@ -90,8 +84,14 @@ export class TableSlots {
       throw new DataLossError(`${this.database.name}: the metadata row of ${subject} is corrupt`);
   }
 
-  private rawRows<T>(table: 'replicas' | 'stages' | 'discarded_slots'): T[] {
-    return this.database.prepare<[], T>(`SELECT * FROM ${table}`).raw().all();
+  /** Returns the rows of a metadata table, after verifying and removing the checksum in their last column. */
+  private verifiedRows<Columns extends number[]>(table: 'replicas' | 'stages', subject: string): Columns[] {
+    const rows = this.database.prepare<[], Columns>(`SELECT * FROM ${table}`).raw().all();
+    for (const columns of rows) {
+      const checksum = columns.pop();
+      this.assertIntact(checksumOfFields(columns) === checksum, `${subject} ${String(columns[0])}`);
+    }
+    return rows;
   }
 
   replica(partition: number): TableReplica | undefined {
@@ -164,14 +164,8 @@ export class TableSlots {
    * deletion.
    */
   installSnapshot(stage: StagedSnapshot): void {
-    const {
-      partition,
-      slot,
-      number: snapshotNumber,
-      atSeq: appliedSeq,
-      appliedLogTime,
-      idempotencyCount,
-    } = stage;
+    const { partition, slot, appliedLogTime, idempotencyCount } = stage;
+    const { number: snapshotNumber, atSeq: appliedSeq } = stage;
     this.dropReplica(partition);
     this.stages.delete(partition);
     this.deleteStage.run(partition);

@@ -37,7 +37,7 @@ const checksPerDelay = 6;
  * Limit on the work of one vacuum step: the number of pages moved times the length of SQLite's freelist,
  * which is searched for each page. It corresponds to about 50 ms.
  */
-const searchedPages = 18_000_000;
+const maxSearchedPages = 18_000_000;
 /**
  * Amount of free space in the table file above which incremental vacuum is not attempted, because SQLite's
  * freelist is then too long for it to make progress.
@@ -52,7 +52,7 @@ const lowSpaceBytes = 512 * 1024 * 1024;
  * Free disk space that a vacuum step requires, as a multiple of the bytes that it moves. The margin covers
  * the WAL, the table file and concurrent writes.
  */
-const stepsAhead = 4;
+const stepSpaceFactor = 4;
 /**
  * Space that must remain for the table after a vacuum step, counting free disk space and free pages. It is a
  * multiple of `DiskCapacity.reserveBytes`, the free space below which new values are rejected.
@@ -149,13 +149,11 @@ export class TableVacuum {
   private vacuum({ freeBytes, reserveBytes }: DiskCapacity): boolean {
     const { database } = this;
     const bytes = freeBytes < lowSpaceBytes ? stepBytes.scarce : stepBytes.normal;
-    const remainingBytes = freeBytes - stepsAhead * bytes;
+    const remainingBytes = freeBytes - stepSpaceFactor * bytes;
     if (remainingBytes < 0 || remainingBytes + freePageBytes(database) < minReserves * reserveBytes)
       return false;
-    const pages = Math.min(
-      bytes / readPragma(database, 'page_size'),
-      searchedPages / readPragma(database, 'freelist_count'),
-    );
+    const affordablePages = maxSearchedPages / readPragma(database, 'freelist_count');
+    const pages = Math.min(bytes / readPragma(database, 'page_size'), affordablePages);
     database.exec(`PRAGMA incremental_vacuum(${Math.ceil(pages)})`);
     return true;
   }

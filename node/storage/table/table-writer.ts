@@ -114,6 +114,7 @@ class TableWriter {
     }
   }
 
+  /** Executes a request. Returns false if it must be retried because the disk is full. */
   private handle(request: TableRequest): boolean {
     switch (request.type) {
       case 'apply': {
@@ -151,8 +152,24 @@ class TableWriter {
         this.close();
         this.reply({ type: 'done', id: request.id });
         return true;
-      default:
-        this.handleSnapshotRequest(request);
+      case 'openSnapshot': {
+        const snapshot = this.table.openSnapshot(request.partition);
+        const handle = this.nextHandle;
+        this.nextHandle += 1;
+        this.snapshots.set(handle, snapshot);
+        this.reply({ type: 'snapshotOpened', id: request.id, handle, atSeq: snapshot.atSeq });
+        return true;
+      }
+      case 'readSnapshot': {
+        const snapshot = this.snapshots.get(request.handle);
+        assert(snapshot !== undefined, 'a snapshot must be open to be read');
+        const { rows, last } = snapshot.read(request.maxBytes);
+        this.reply({ type: 'snapshotRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
+        return true;
+      }
+      case 'closeSnapshot':
+        this.snapshots.get(request.handle)?.close();
+        this.snapshots.delete(request.handle);
         return true;
     }
   }
@@ -194,28 +211,6 @@ class TableWriter {
     this.scheduleReclaim();
     this.reply(result);
     return true;
-  }
-
-  private handleSnapshotRequest(
-    request: Extract<TableRequest, { type: 'openSnapshot' | 'readSnapshot' | 'closeSnapshot' }>,
-  ): void {
-    if (request.type === 'openSnapshot') {
-      const snapshot = this.table.openSnapshot(request.partition);
-      const handle = this.nextHandle;
-      this.nextHandle += 1;
-      this.snapshots.set(handle, snapshot);
-      this.reply({ type: 'snapshotOpened', id: request.id, handle, atSeq: snapshot.atSeq });
-      return;
-    }
-    const snapshot = this.snapshots.get(request.handle);
-    if (request.type === 'closeSnapshot') {
-      snapshot?.close();
-      this.snapshots.delete(request.handle);
-      return;
-    }
-    assert(snapshot !== undefined, 'a snapshot must be open to be read');
-    const { rows, last } = snapshot.read(request.maxBytes);
-    this.reply({ type: 'snapshotRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
   }
 
   private scheduleReclaim(): void {

@@ -235,8 +235,8 @@ describe('block storage in the replication log file', () => {
     expect(corrupt('UPDATE log SET block = CAST(zeroblob(4) || substr(block, 5) AS BLOB)')).toThrow(
       'corrupt',
     );
-    expect(corrupt('INSERT INTO log (block) SELECT block FROM log')).toThrow('two blocks');
-    expect(corrupt('UPDATE log SET slot = 69')).toThrow('slot 1 of the log is missing');
+    expect(corrupt('INSERT INTO log (block) SELECT block FROM log')).toThrow(/block \d+ of record \d+ twice/);
+    expect(corrupt('UPDATE log SET slot = 69')).toThrow('row 1 of the log file is missing');
     expect(() => readBlockHeader(null)).toThrow('corrupt');
   });
 

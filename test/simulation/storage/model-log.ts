@@ -11,7 +11,7 @@ import type {
   BootRecord,
 } from '../../../core/protocol/messages/log-command.js';
 import { PeerBootHistory } from '../../../core/replication/state/peer-boot-history.js';
-import { maxRecordedBoots } from '../../../node/storage/log/log-identity.js';
+import { maxRecordedBoots } from '../../../node/storage/log/log-tables.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import {
   executeLogCommand,

@@ -7,7 +7,7 @@ import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.
 import { toKeyString } from '../../../../core/protocol/wire/entry.js';
 import { dataKeyOf, isInternalKey } from '../../../../core/protocol/model/expiry.js';
 import { keyspaceEnd } from '../../../../core/protocol/model/key-range.js';
-import type { NotApplied, ReadOutcome } from '../../../../core/protocol/model/operation.js';
+import type { ReadOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   resumePositionAfter,
   truncateRangeChunk,
@@ -33,7 +33,11 @@ const spareRows = 3;
 const batchedReadCost = 10;
 const stepCost = 20;
 const rowCost = 1;
-const countedCost = 0.2;
+const countedKeyCost = 0.2;
+const valueReadCost = 10;
+
+/** The partitions that rejected a read, each with the reason. */
+type Rejections = RangeResponse['refused'];
 
 export class LocalPageReader {
   private readonly scans: PartitionScan[];
@@ -46,15 +50,15 @@ export class LocalPageReader {
     private readonly budget: EventLoopBudget,
     private readonly request: RangeRequest,
     /** Callback that receives the page. It is called exactly once. */
-    private readonly done: (respond: RangeResponse) => void,
+    private readonly done: (response: RangeResponse) => void,
   ) {
     const { partitions, start, end, isReverse, wanted, limit } = request;
-    const isAlone = partitions.length === 1;
+    const isSinglePartition = partitions.length === 1;
     const share = Math.ceil((limit * spareShare) / partitions.length) + spareRows;
-    this.batchRows = isAlone ? limit : Math.min(limit, share);
+    this.batchRows = isSinglePartition ? limit : Math.min(limit, share);
     const enough = wanted === 'count' ? Infinity : this.batchRows;
     // With several partitions, read only keys first, and then the values that are needed.
-    const first = wanted === 'values' && !isAlone ? 'keys' : wanted;
+    const first = wanted === 'values' && !isSinglePartition ? 'keys' : wanted;
     const next = isReverse ? (end ?? keyspaceEnd) : start;
     this.scans = partitions.map(
       ({ partition, epoch }) => new PartitionScan(partition, epoch, request, first, next, enough),
@@ -99,15 +103,15 @@ export class LocalPageReader {
   private advance(scan: PartitionScan): void {
     while (!scan.isSettled && scan.next !== null) {
       if (this.budget.isSpent) return this.budget.wait(() => this.advance(scan));
-      const step = { hasResult: false, isLate: false };
+      const step = { hasResult: false, hasReturned: false };
       this.local.readRange(scan.partition, scan.epoch, scan.nextRead(scan.next), (outcome) => {
         scan.addOutcome(outcome);
-        if (outcome.type === 'found') this.budget.spend(countedCost * outcome.count);
+        if (outcome.type === 'found') this.budget.spend(countedKeyCost * outcome.count);
         step.hasResult = true;
-        if (step.isLate) this.advance(scan);
+        if (step.hasReturned) this.advance(scan);
       });
       this.budget.spend(stepCost + rowCost * scan.rows.length);
-      step.isLate = true;
+      step.hasReturned = true;
       if (!step.hasResult) return;
     }
     this.reading -= 1;
@@ -115,11 +119,15 @@ export class LocalPageReader {
   }
 
   private onScansSettled(): void {
-    const { limit, isReverse, wanted } = this.request;
+    const { limit, isReverse, wanted, partitions } = this.request;
     const succeeded = this.scans.filter(({ rejection }) => rejection === null);
     const merged = mergeRangeResults(succeeded, limit, isReverse);
     const unfinished = wanted === 'count' ? [] : this.scansToContinue(succeeded, merged);
-    if (unfinished.length === 0) return this.finish(merged);
+    if (unfinished.length === 0) {
+      // With several partitions, only the keys have been read so far.
+      const needsValues = wanted === 'values' && partitions.length !== 1;
+      return needsValues ? this.readValues(merged) : this.respond(merged, []);
+    }
     this.batchRows *= 2;
     for (const scan of unfinished) scan.rowTarget = scan.rows.length + this.batchRows;
     this.continueScans(unfinished);
@@ -129,31 +137,19 @@ export class LocalPageReader {
    * Returns the partition scans that must read more rows before the page can be filled, because they have
    * advanced least in key order. Returns none if the page is complete.
    */
-  private scansToContinue(
-    succeeded: readonly PartitionScan[],
-    { rows, next }: PartitionRangeResult,
-  ): PartitionScan[] {
+  private scansToContinue(succeeded: PartitionScan[], { rows, next }: PartitionRangeResult): PartitionScan[] {
     if (next === null || rows.length >= this.request.limit) return [];
     const position = toKeyString(next);
     const bounding = succeeded.filter((scan) => scan.next !== null && toKeyString(scan.next) === position);
     return bounding.some((scan) => scan.isFull) ? [] : bounding;
   }
 
-  private finish(merged: PartitionRangeResult): void {
-    const { wanted, partitions } = this.request;
-    if (wanted !== 'values' || partitions.length === 1) return this.respond(merged, []);
-    readValues({ local: this.local, budget: this.budget }, this.request, merged, (part, refused) =>
-      this.respond(part, refused),
-    );
-  }
-
-  private respond(merged: PartitionRangeResult, refusedValues: RejectedPartition[]): void {
+  private respond(merged: PartitionRangeResult, refused: Rejections): void {
     const { bytesMax, limit, isReverse, start, wanted } = this.request;
     let count = 0;
-    const refused = refusedValues.map(({ partition, rejection }) => ({ partition, ...fieldsOf(rejection) }));
     for (const { partition, rejection, count: counted } of this.scans) {
       if (rejection === null) count += counted;
-      else refused.push({ partition, ...fieldsOf(rejection) });
+      else refused.push({ partition, reason: rejection.reason, detail: rejection.detail });
     }
     const part = truncateRangeChunk({ ...merged, count }, limit, bytesMax, isReverse);
     const isExpiryListing = wanted === 'values' && isInternalKey(toKeyString(start));
@@ -165,74 +161,57 @@ export class LocalPageReader {
     const partition = partitionOf(dataKeyOf(row.key), this.local.ring()?.partitionCount ?? 1);
     return withRemainingTtl(row, this.local.logTime(partition));
   }
-}
 
-function fieldsOf({ reason, detail }: NotApplied) {
-  return { reason, detail };
-}
-
-/** Approximate CPU cost of one read, in microseconds. */
-const readCost = 10;
-
-interface RejectedPartition {
-  partition: number;
-  rejection: NotApplied;
-}
-
-type Done = (part: PartitionRangeResult, refused: RejectedPartition[]) => void;
-
-/**
- * Reads the values of listed keys, up to the response size limit. A key that was deleted after it was listed
- * is omitted, and one that was overwritten is returned with its new value.
- */
-function readValues(
-  { local, budget }: { local: LocalReplicas; budget: EventLoopBudget },
-  { partitions, consistency, bytesMax, isReverse }: RangeRequest,
-  { rows, next }: PartitionRangeResult,
-  done: Done,
-): void {
-  const partitionCount = local.ring()?.partitionCount ?? 1;
-  const epochs = new Map(partitions.map(({ partition, epoch }) => [partition, epoch]));
-  const rejections = new Map<number, NotApplied>();
-  const found: { row: RangeRow; partition: number }[] = [];
-  let bytes = 0;
-  const finish = (position: Uint8Array | null) => {
-    // Omit all rows of a partition that rejected a read, because the caller retries that partition from the
-    // start.
-    const accepted = found.filter(({ partition }) => !rejections.has(partition)).map(({ row }) => row);
-    const refused = [...rejections].map(([partition, rejection]) => ({ partition, rejection }));
-    done({ rows: accepted, next: position }, refused);
-  };
-  const addOutcome = (row: RangeRow, partition: number, outcome: ReadOutcome) => {
-    if (outcome.type === 'notApplied') rejections.set(partition, outcome);
-    if (outcome.type !== 'found') return;
-    const { version, contentType, value } = outcome.row;
-    found.push({ row: { key: row.key, version, contentType, value }, partition });
-    bytes += value.length;
-  };
-  const readFrom = (first: number): void => {
-    for (let at = first; ; at += 1) {
-      const row = rows[at];
-      if (row === undefined) return finish(next);
-      const before = rows[at - 1];
-      if (bytes >= bytesMax && before !== undefined) return finish(resumePositionAfter(before, isReverse));
-      if (budget.isSpent) return budget.wait(() => readFrom(at));
-      if (row.version === null) {
-        found.push({ row, partition: -1 });
-        continue;
+  /**
+   * Reads the values of listed keys, up to the response size limit. A key that was deleted after it was
+   * listed is omitted, and one that was overwritten is returned with its new value.
+   */
+  private readValues({ rows, next }: PartitionRangeResult): void {
+    const { local, budget } = this;
+    const { partitions, consistency, bytesMax, isReverse } = this.request;
+    const partitionCount = local.ring()?.partitionCount ?? 1;
+    const epochs = new Map(partitions.map(({ partition, epoch }) => [partition, epoch]));
+    const rejections = new Map<number, Rejections[number]>();
+    const found: { row: RangeRow; partition: number }[] = [];
+    let bytes = 0;
+    const finish = (position: Uint8Array | null) => {
+      // Omit all rows of a partition that rejected a read, because the caller retries that partition from the
+      // start.
+      const accepted = found.filter(({ partition }) => !rejections.has(partition)).map(({ row }) => row);
+      this.respond({ rows: accepted, next: position }, [...rejections.values()]);
+    };
+    const addOutcome = (row: RangeRow, partition: number, outcome: ReadOutcome) => {
+      if (outcome.type === 'notApplied')
+        rejections.set(partition, { partition, reason: outcome.reason, detail: outcome.detail });
+      if (outcome.type !== 'found') return;
+      const { version, contentType, value } = outcome.row;
+      found.push({ row: { key: row.key, version, contentType, value }, partition });
+      bytes += value.length;
+    };
+    const readFrom = (first: number): void => {
+      for (let at = first; ; at += 1) {
+        const row = rows[at];
+        if (row === undefined) return finish(next);
+        const before = rows[at - 1];
+        if (bytes >= bytesMax && before !== undefined) return finish(resumePositionAfter(before, isReverse));
+        if (budget.isSpent) return budget.wait(() => readFrom(at));
+        if (row.version === null) {
+          found.push({ row, partition: -1 });
+          continue;
+        }
+        const partition = partitionOf(dataKeyOf(row.key), partitionCount);
+        const step = { hasResult: false, hasReturned: false };
+        const operation = { key: row.key, consistency, minVersion: null, headOnly: false };
+        local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {
+          addOutcome(row, partition, outcome);
+          step.hasResult = true;
+          if (step.hasReturned) readFrom(at + 1);
+        });
+        budget.spend(valueReadCost);
+        step.hasReturned = true;
+        if (!step.hasResult) return;
       }
-      const partition = partitionOf(dataKeyOf(row.key), partitionCount);
-      const step = { hasResult: false, isLate: false };
-      const operation = { key: row.key, consistency, minVersion: null, headOnly: false };
-      local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {
-        addOutcome(row, partition, outcome);
-        step.hasResult = true;
-        if (step.isLate) readFrom(at + 1);
-      });
-      budget.spend(readCost);
-      step.isLate = true;
-      if (!step.hasResult) return;
-    }
-  };
-  readFrom(0);
+    };
+    readFrom(0);
+  }
 }

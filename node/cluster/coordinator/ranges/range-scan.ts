@@ -16,9 +16,8 @@ import {
 } from '../../../../core/protocol/messages/range-read.js';
 import { hasHashTag, partitionOf } from '../../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../../core/ring/ring-record.js';
-import type { Clock, LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
-import { decodeRpcResponse, rpcFailureMessages, type PeerRpc, type RpcFailure } from '../peer-rpc.js';
+import { decodeRpcResponse, rpcFailureMessages, type RpcServiceOptions } from '../peer-rpc.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeRangeResults } from './merge-results.js';
 import { LocalPageReader } from './local-page.js';
@@ -28,12 +27,7 @@ import { nextBackoffMs } from '../retry-queue.js';
 import type { Limits } from '../../../../core/limits.js';
 import { notApplied } from '../../../../core/replication/primary/admission.js';
 
-export interface RangeScanOptions {
-  id: WorkerId;
-  clock: Clock;
-  local: LocalReplicas;
-  isConnected: (peer: WorkerId) => boolean;
-  rpc: PeerRpc;
+export interface RangeScanOptions extends RpcServiceOptions {
   budget: EventLoopBudget;
 }
 
@@ -47,13 +41,13 @@ const marginDeviations = 4;
 
 type Partitions = RangeRequest['partitions'];
 
-interface Missing {
+interface Failure {
   reason: NotAppliedReason;
   detail: string;
 }
 
-const notRequested: Missing = { reason: 'unavailable', detail: 'not attempted yet' };
-const noRing: Missing = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
+const notRequested: Failure = { reason: 'unavailable', detail: 'not attempted yet' };
+const noRing: Failure = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
 class RangeScan {
   private rows: RangeRow[] = [];
@@ -66,7 +60,7 @@ class RangeScan {
    * Partitions that have not yet returned rows for the current round of requests, each with the reason. Null
    * until this worker has a ring configuration.
    */
-  private missing: Map<number, Missing> | null = null;
+  private missing: Map<number, Failure> | null = null;
   private pendingRequests = 0;
   private attempts = 0;
   private round = 0;
@@ -84,10 +78,6 @@ class RangeScan {
     this.range = query.range;
   }
 
-  start(): void {
-    this.beginRound();
-  }
-
   tick(now: number): void {
     if (now >= this.deadline) this.expire();
     else if (this.retryAt <= now) this.sendRequests();
@@ -101,7 +91,8 @@ class RangeScan {
     if (this.retryAt < Infinity) this.sendRequests();
   }
 
-  private beginRound(): void {
+  /** Starts a round of requests for the rows that the page still lacks. */
+  beginRound(): void {
     const ring = this.options.local.ring();
     if (ring === null) return this.pause();
     const { prefix } = this.query;
@@ -132,7 +123,7 @@ class RangeScan {
       this.requestFrom(worker, partitions, this.rowsWanted(partitions.length / size));
   }
 
-  private partitionsByWorker(ring: RingRecord, missing: Map<number, Missing>): Map<WorkerId, Partitions> {
+  private partitionsByWorker(ring: RingRecord, missing: Map<number, Failure>): Map<WorkerId, Partitions> {
     const groups = new Map<WorkerId, Partitions>();
     for (const partition of missing.keys()) {
       const record = ring.partitions[partition];
@@ -146,9 +137,9 @@ class RangeScan {
         continue;
       }
       const worker = route.type === 'local' ? this.options.id : route.peer;
-      const group = groups.get(worker);
-      if (group === undefined) groups.set(worker, [{ partition, epoch: record.epoch }]);
-      else group.push({ partition, epoch: record.epoch });
+      const group = groups.get(worker) ?? [];
+      group.push({ partition, epoch: record.epoch });
+      groups.set(worker, group);
     }
     return groups;
   }
@@ -157,16 +148,17 @@ class RangeScan {
     const { id, local, budget, rpc, clock } = this.options;
     const request = this.createRequest(partitions, limit);
     if (worker === id) {
-      new LocalPageReader(local, budget, request, (response) =>
-        this.onResponse(partitions, response),
-      ).start();
-      return;
+      const onPage = (response: RangeResponse) => this.onResponse(partitions, response);
+      return new LocalPageReader(local, budget, request, onPage).start();
     }
     const remainingMs = Math.min(baseTimeoutMs * (1 + this.attempts), this.deadline - clock.now());
     rpc.call(worker, rangeRpcKind, encode(rangeRequestCodec, request), remainingMs, (response) => {
       if (response instanceof Uint8Array)
-        this.onResponse(partitions, decodeRpcResponse(rangeResponseCodec, response));
-      else this.onFailure(worker, partitions, response);
+        return this.onResponse(partitions, decodeRpcResponse(rangeResponseCodec, response));
+      const detail = `${worker} ${rpcFailureMessages[response]}`;
+      const reason = response === 'overloaded' ? 'overloaded' : 'unavailable';
+      for (const { partition } of partitions) this.missing?.set(partition, { reason, detail });
+      this.onRequestSettled();
     });
   }
 
@@ -184,20 +176,9 @@ class RangeScan {
   }
 
   private createRequest(partitions: Partitions, limit: number): RangeRequest {
-    const { wanted, isReverse, bytesMax, consistency, prefix, delimiter } = this.query;
-    return {
-      ...{ partitions, wanted, isReverse, consistency, prefix, delimiter },
-      ...this.range,
-      limit,
-      bytesMax: Math.min(thresholds.listingResponseBytes, bytesMax - this.bytes),
-    };
-  }
-
-  private onFailure(worker: WorkerId, partitions: Partitions, why: RpcFailure): void {
-    const detail = `${worker} ${rpcFailureMessages[why]}`;
-    const reason = why === 'overloaded' ? 'overloaded' : 'unavailable';
-    for (const { partition } of partitions) this.missing?.set(partition, { reason, detail });
-    this.onRequestSettled();
+    const { wanted, isReverse, consistency, prefix, delimiter } = this.query;
+    const bytesMax = Math.min(thresholds.listingResponseBytes, this.query.bytesMax - this.bytes);
+    return { partitions, wanted, isReverse, consistency, prefix, delimiter, ...this.range, limit, bytesMax };
   }
 
   private onResponse(partitions: Partitions, response: RangeResponse | null): void {
@@ -283,7 +264,7 @@ export class RangeScanService {
       done(result);
     });
     this.open.add(listing);
-    listing.start();
+    listing.beginRound();
   }
 
   /** Retries paused listings. Call this when a newer ring arrives or a peer connects. */
