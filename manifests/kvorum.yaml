@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: ea45dd078d9ae9b2
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: 32326892a5bac876
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -66,7 +66,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 4
+          title: KvorumCluster, schema revision 5
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -121,6 +121,7 @@ spec:
                   maxLength: 500
                 imagePullPolicy:
                   type: string
+                  description: Pull policy of the worker image.
                   default: IfNotPresent
                   enum:
                     - Always
@@ -128,12 +129,14 @@ spec:
                     - Never
                 imagePullSecrets:
                   type: array
+                  description: Secrets with the credentials for pulling the worker image.
                   maxItems: 16
                   items:
                     type: object
                     properties:
                       name:
                         type: string
+                        description: Name of a Secret in the same namespace.
                         maxLength: 253
                     required:
                       - name
@@ -167,6 +170,7 @@ spec:
                   properties:
                     requests:
                       type: object
+                      description: Resources reserved for each worker, such as cpu and memory.
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
@@ -176,6 +180,7 @@ spec:
                       maxProperties: 16
                     limits:
                       type: object
+                      description: Maximum resources that each worker may use.
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
@@ -300,6 +305,7 @@ spec:
                       properties:
                         name:
                           type: string
+                          description: Name of the issuer.
                           minLength: 1
                           maxLength: 253
                         kind:
@@ -361,6 +367,7 @@ spec:
                           properties:
                             bucket:
                               type: string
+                              description: Name of the bucket.
                               minLength: 3
                               maxLength: 63
                               pattern: ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$
@@ -370,6 +377,7 @@ spec:
                               maxLength: 512
                             region:
                               type: string
+                              description: Region of the bucket, such as eu-central-1.
                               maxLength: 64
                             endpoint:
                               type: string
@@ -415,6 +423,7 @@ spec:
                           message: claim is the deprecated name of persistentVolumeClaim; set only one of them
                     credentials:
                       type: object
+                      description: Credentials for an S3 target.
                       properties:
                         secretName:
                           type: string
@@ -478,6 +487,7 @@ spec:
                           properties:
                             bucket:
                               type: string
+                              description: Name of the bucket.
                               minLength: 3
                               maxLength: 63
                             prefix:
@@ -486,6 +496,7 @@ spec:
                               maxLength: 512
                             region:
                               type: string
+                              description: Region of the bucket, such as eu-central-1.
                               maxLength: 64
                             endpoint:
                               type: string
@@ -495,6 +506,7 @@ spec:
                             - bucket
                         persistentVolumeClaim:
                           type: object
+                          description: The volume that contains the backups.
                           properties:
                             claimName:
                               type: string
@@ -553,6 +565,7 @@ spec:
                           properties:
                             bucket:
                               type: string
+                              description: Name of the bucket.
                               minLength: 3
                               maxLength: 63
                             prefix:
@@ -561,6 +574,7 @@ spec:
                               maxLength: 512
                             region:
                               type: string
+                              description: Region of the bucket, such as eu-central-1.
                               maxLength: 64
                             endpoint:
                               type: string
@@ -570,6 +584,7 @@ spec:
                             - bucket
                         claim:
                           type: object
+                          description: The volume that contains the backups.
                           properties:
                             name:
                               type: string
@@ -625,30 +640,36 @@ spec:
                   properties:
                     annotations:
                       type: object
+                      description: Annotations to add to the worker pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     labels:
                       type: object
+                      description: Labels to add to the worker pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     nodeSelector:
                       type: object
+                      description: Labels that a node must have to run a worker pod.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     priorityClassName:
                       type: string
+                      description: PriorityClass of the worker pods.
                       maxLength: 253
                     tolerations:
                       type: array
+                      description: Tolerations to add to the worker pods.
                       maxItems: 64
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     affinity:
                       type: object
+                      description: Affinity rules. podAntiAffinity replaces the default zone spread.
                       x-kubernetes-preserve-unknown-fields: true
                 acceptLoss:
                   type: string
@@ -689,6 +710,7 @@ spec:
                   properties:
                     pruned:
                       type: boolean
+                      description: Whether pruned spec fields are still missing.
                     revision1:
                       type: boolean
                     revision2:
@@ -697,12 +719,16 @@ spec:
                       type: boolean
                     revision4:
                       type: boolean
+                    revision5:
+                      type: boolean
                 observedGeneration:
                   type: integer
+                  description: The metadata.generation that this status reflects.
                   format: int64
                   minimum: 0
                 phase:
                   type: string
+                  description: The most urgent state of the cluster, such as Running or Repairing.
                 message:
                   type: string
                   description: The operation in progress, and what it is waiting for.
@@ -718,37 +744,46 @@ spec:
                   format: int32
                 readyWorkers:
                   type: integer
+                  description: Number of desired workers whose pods are ready.
                   format: int32
                 selector:
                   type: string
                   description: Label selector of the worker pods, for the scale subresource.
                 image:
                   type: string
+                  description: The desired worker image. Not all workers run it during an upgrade.
                 ringVersion:
                   type: integer
+                  description: Version of the ring configuration, which assigns partitions to workers.
                   format: int64
                   minimum: 0
                 partitions:
                   type: object
+                  description: Number of partitions in each state.
                   properties:
                     total:
                       type: integer
+                      description: Number of partitions.
                       format: int64
                       minimum: 0
                     fullyReplicated:
                       type: integer
+                      description: Partitions whose replicas are all in sync.
                       format: int64
                       minimum: 0
                     underReplicated:
                       type: integer
+                      description: Available partitions with fewer in-sync replicas than configured.
                       format: int64
                       minimum: 0
                     withoutQuorum:
                       type: integer
+                      description: Partitions that are unavailable.
                       format: int64
                       minimum: 0
                     moving:
                       type: integer
+                      description: Partitions that are being reconfigured or are building a new replica.
                       format: int64
                       minimum: 0
                 access:
@@ -760,15 +795,18 @@ spec:
                       description: The authentication mode of the policy.
                     version:
                       type: integer
+                      description: Version of the policy. It increases with every change.
                       format: int64
                       minimum: 0
                     hash:
                       type: string
+                      description: SHA-256 hash of the policy.
                     enforcedBy:
                       type: string
                       description: Workers that enforce this version, out of all workers.
                     message:
                       type: string
+                      description: Why issuer keys or KvorumAccess objects cannot be read, if they cannot.
                     issuers:
                       type: array
                       description: Trusted token issuers and their public keys.
@@ -777,27 +815,34 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type
@@ -823,8 +868,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: 164369f3f5fec6b7
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 9d8eebc1cbf715ee
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -862,7 +907,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumAccess, schema revision 2
+          title: KvorumAccess, schema revision 3
           type: object
           description: Grants permissions in a KvorumCluster of the same namespace. Permissions are additive; there are no deny
             rules.
@@ -899,9 +944,11 @@ spec:
                         properties:
                           namespace:
                             type: string
+                            description: Namespace of the ServiceAccount, or '*' for any.
                             pattern: ^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$
                           name:
                             type: string
+                            description: Name of the ServiceAccount, or '*' for any.
                             pattern: ^(\*|[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?)$
                         required:
                           - namespace
@@ -912,6 +959,7 @@ spec:
                         properties:
                           issuer:
                             type: string
+                            description: URL of the issuer. It must equal the token's iss claim.
                             pattern: ^https://[!-~]{1,500}$
                           audience:
                             type: string
@@ -970,6 +1018,7 @@ spec:
                     applies.
                   properties:
                     requestsPerSecond:
+                      description: Maximum number of requests per second, such as 200.
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
@@ -977,6 +1026,7 @@ spec:
                       pattern: ^([0-9]{1,15})([kMG]|[KMG]i)?$
                       minimum: 1
                     bytesPerSecond:
+                      description: Maximum number of bytes per second, such as 50Mi.
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
@@ -992,6 +1042,7 @@ spec:
               properties:
                 observedGeneration:
                   type: integer
+                  description: The metadata.generation that this status reflects.
                   format: int64
                   minimum: 0
                 enforcedBy:
@@ -999,27 +1050,34 @@ spec:
                   description: Workers that enforce this object, out of all workers.
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type
@@ -1038,8 +1096,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: d0170ee1c2bfa767
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 07981f75bfa270e6
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1080,7 +1138,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 2
+          title: KvorumBackup, schema revision 3
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -1137,11 +1195,13 @@ spec:
                   description: The current stage or, once completedAt is set, the outcome.
                 message:
                   type: string
+                  description: Details of the result, or why the operation is waiting or has failed.
                 recoveryPoint:
                   type: string
                   description: The point in time at which the data is consistent.
                 startedAt:
                   type: string
+                  description: When the operation started.
                 completedAt:
                   type: string
                   description: When the operation succeeded or failed.
@@ -1150,27 +1210,34 @@ spec:
                   description: Completed partitions, out of all partitions.
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type
@@ -1201,8 +1268,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: 4739f1b87db64085
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 383fdf0590ee0f71
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1240,7 +1307,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 2
+          title: KvorumBackupSchedule, schema revision 3
           type: object
           description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
           required:
@@ -1292,26 +1359,31 @@ spec:
                       maximum: 1000
                     hourly:
                       type: integer
+                      description: Number of hours for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     daily:
                       type: integer
+                      description: Number of days for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     weekly:
                       type: integer
+                      description: Number of weeks for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     monthly:
                       type: integer
+                      description: Number of months for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     yearly:
                       type: integer
+                      description: Number of years for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
@@ -1373,26 +1445,31 @@ spec:
                       maximum: 1000
                     hourly:
                       type: integer
+                      description: Number of hours for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     daily:
                       type: integer
+                      description: Number of days for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     weekly:
                       type: integer
+                      description: Number of weeks for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     monthly:
                       type: integer
+                      description: Number of months for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     yearly:
                       type: integer
+                      description: Number of years for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
@@ -1445,8 +1522,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: e7fb8fbe4e9f7bd1
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 7d251863a0f36637
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1484,7 +1561,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 2
+          title: KvorumRestore, schema revision 3
           type: object
           description: Restores keys from a backup into a running KvorumCluster.
           required:
@@ -1574,11 +1651,13 @@ spec:
                   description: The current stage or, once completedAt is set, the outcome.
                 message:
                   type: string
+                  description: Details of the result, or why the operation is waiting or has failed.
                 recoveryPoint:
                   type: string
                   description: The point in time at which the data is consistent.
                 startedAt:
                   type: string
+                  description: When the operation started.
                 completedAt:
                   type: string
                   description: When the operation succeeded or failed.
@@ -1587,27 +1666,34 @@ spec:
                   description: Completed partitions, out of all partitions.
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type

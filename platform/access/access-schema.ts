@@ -23,12 +23,19 @@ const matching = (pattern: RegExp, expected: string) =>
 const shortText = matching(/^[ -~]{1,253}$/, '1 to 253 printable ASCII characters');
 
 const serviceAccount = z.strictObject({
-  namespace: matching(/^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$/, "a namespace, or '*' for any"),
-  name: matching(/^(\*|[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?)$/, "a ServiceAccount name, or '*' for any"),
+  namespace: matching(/^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$/, "a namespace, or '*' for any").describe(
+    "Namespace of the ServiceAccount, or '*' for any.",
+  ),
+  name: matching(
+    /^(\*|[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?)$/,
+    "a ServiceAccount name, or '*' for any",
+  ).describe("Name of the ServiceAccount, or '*' for any."),
 });
 
 const oidc = z.strictObject({
-  issuer: matching(/^https:\/\/[!-~]{1,500}$/, 'a URL that starts with https://'),
+  issuer: matching(/^https:\/\/[!-~]{1,500}$/, 'a URL that starts with https://').describe(
+    "URL of the issuer. It must equal the token's iss claim.",
+  ),
   audience: shortText.optional().describe(`The required token audience. Defaults to ${defaultAudience}.`),
   claim: shortText.describe('Name of the claim to match.'),
   value: shortText.describe('The value that the claim must equal or, if it is a list, contain.'),
@@ -118,7 +125,10 @@ export const accessFields = {
   ),
   rules: list(rule, 256).describe('The permissions that each subject is granted.'),
   limits: z
-    .strictObject({ requestsPerSecond: rate, bytesPerSecond: rate })
+    .strictObject({
+      requestsPerSecond: rate.describe('Maximum number of requests per second, such as 200.'),
+      bytesPerSecond: rate.describe('Maximum number of bytes per second, such as 50Mi.'),
+    })
     .partial()
     .optional()
     .describe(

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: 164369f3f5fec6b7
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 9d8eebc1cbf715ee
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumAccess, schema revision 2
+          title: KvorumAccess, schema revision 3
           type: object
           description: Grants permissions in a KvorumCluster of the same namespace. Permissions are additive; there are no deny
             rules.
@@ -81,9 +81,11 @@ spec:
                         properties:
                           namespace:
                             type: string
+                            description: Namespace of the ServiceAccount, or '*' for any.
                             pattern: ^(\*|[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)$
                           name:
                             type: string
+                            description: Name of the ServiceAccount, or '*' for any.
                             pattern: ^(\*|[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?)$
                         required:
                           - namespace
@@ -94,6 +96,7 @@ spec:
                         properties:
                           issuer:
                             type: string
+                            description: URL of the issuer. It must equal the token's iss claim.
                             pattern: ^https://[!-~]{1,500}$
                           audience:
                             type: string
@@ -152,6 +155,7 @@ spec:
                     applies.
                   properties:
                     requestsPerSecond:
+                      description: Maximum number of requests per second, such as 200.
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
@@ -159,6 +163,7 @@ spec:
                       pattern: ^([0-9]{1,15})([kMG]|[KMG]i)?$
                       minimum: 1
                     bytesPerSecond:
+                      description: Maximum number of bytes per second, such as 50Mi.
                       x-kubernetes-int-or-string: true
                       anyOf:
                         - type: integer
@@ -174,6 +179,7 @@ spec:
               properties:
                 observedGeneration:
                   type: integer
+                  description: The metadata.generation that this status reflects.
                   format: int64
                   minimum: 0
                 enforcedBy:
@@ -181,27 +187,34 @@ spec:
                   description: Workers that enforce this object, out of all workers.
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type

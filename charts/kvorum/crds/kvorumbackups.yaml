@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: d0170ee1c2bfa767
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 07981f75bfa270e6
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -47,7 +47,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 2
+          title: KvorumBackup, schema revision 3
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -104,11 +104,13 @@ spec:
                   description: The current stage or, once completedAt is set, the outcome.
                 message:
                   type: string
+                  description: Details of the result, or why the operation is waiting or has failed.
                 recoveryPoint:
                   type: string
                   description: The point in time at which the data is consistent.
                 startedAt:
                   type: string
+                  description: When the operation started.
                 completedAt:
                   type: string
                   description: When the operation succeeded or failed.
@@ -117,27 +119,34 @@ spec:
                   description: Completed partitions, out of all partitions.
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '2'
-    kvorum.dev/schema-digest: 4739f1b87db64085
+    kvorum.dev/schema-revision: '3'
+    kvorum.dev/schema-digest: 383fdf0590ee0f71
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 2
+          title: KvorumBackupSchedule, schema revision 3
           type: object
           description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
           required:
@@ -96,26 +96,31 @@ spec:
                       maximum: 1000
                     hourly:
                       type: integer
+                      description: Number of hours for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     daily:
                       type: integer
+                      description: Number of days for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     weekly:
                       type: integer
+                      description: Number of weeks for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     monthly:
                       type: integer
+                      description: Number of months for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     yearly:
                       type: integer
+                      description: Number of years for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
@@ -177,26 +182,31 @@ spec:
                       maximum: 1000
                     hourly:
                       type: integer
+                      description: Number of hours for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     daily:
                       type: integer
+                      description: Number of days for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     weekly:
                       type: integer
+                      description: Number of weeks for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     monthly:
                       type: integer
+                      description: Number of months for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000
                     yearly:
                       type: integer
+                      description: Number of years for which one backup each is retained.
                       format: int32
                       minimum: 0
                       maximum: 1000

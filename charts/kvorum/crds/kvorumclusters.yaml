@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: ea45dd078d9ae9b2
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: 32326892a5bac876
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -61,7 +61,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 4
+          title: KvorumCluster, schema revision 5
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -116,6 +116,7 @@ spec:
                   maxLength: 500
                 imagePullPolicy:
                   type: string
+                  description: Pull policy of the worker image.
                   default: IfNotPresent
                   enum:
                     - Always
@@ -123,12 +124,14 @@ spec:
                     - Never
                 imagePullSecrets:
                   type: array
+                  description: Secrets with the credentials for pulling the worker image.
                   maxItems: 16
                   items:
                     type: object
                     properties:
                       name:
                         type: string
+                        description: Name of a Secret in the same namespace.
                         maxLength: 253
                     required:
                       - name
@@ -162,6 +165,7 @@ spec:
                   properties:
                     requests:
                       type: object
+                      description: Resources reserved for each worker, such as cpu and memory.
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
@@ -171,6 +175,7 @@ spec:
                       maxProperties: 16
                     limits:
                       type: object
+                      description: Maximum resources that each worker may use.
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
@@ -295,6 +300,7 @@ spec:
                       properties:
                         name:
                           type: string
+                          description: Name of the issuer.
                           minLength: 1
                           maxLength: 253
                         kind:
@@ -356,6 +362,7 @@ spec:
                           properties:
                             bucket:
                               type: string
+                              description: Name of the bucket.
                               minLength: 3
                               maxLength: 63
                               pattern: ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$
@@ -365,6 +372,7 @@ spec:
                               maxLength: 512
                             region:
                               type: string
+                              description: Region of the bucket, such as eu-central-1.
                               maxLength: 64
                             endpoint:
                               type: string
@@ -410,6 +418,7 @@ spec:
                           message: claim is the deprecated name of persistentVolumeClaim; set only one of them
                     credentials:
                       type: object
+                      description: Credentials for an S3 target.
                       properties:
                         secretName:
                           type: string
@@ -473,6 +482,7 @@ spec:
                           properties:
                             bucket:
                               type: string
+                              description: Name of the bucket.
                               minLength: 3
                               maxLength: 63
                             prefix:
@@ -481,6 +491,7 @@ spec:
                               maxLength: 512
                             region:
                               type: string
+                              description: Region of the bucket, such as eu-central-1.
                               maxLength: 64
                             endpoint:
                               type: string
@@ -490,6 +501,7 @@ spec:
                             - bucket
                         persistentVolumeClaim:
                           type: object
+                          description: The volume that contains the backups.
                           properties:
                             claimName:
                               type: string
@@ -548,6 +560,7 @@ spec:
                           properties:
                             bucket:
                               type: string
+                              description: Name of the bucket.
                               minLength: 3
                               maxLength: 63
                             prefix:
@@ -556,6 +569,7 @@ spec:
                               maxLength: 512
                             region:
                               type: string
+                              description: Region of the bucket, such as eu-central-1.
                               maxLength: 64
                             endpoint:
                               type: string
@@ -565,6 +579,7 @@ spec:
                             - bucket
                         claim:
                           type: object
+                          description: The volume that contains the backups.
                           properties:
                             name:
                               type: string
@@ -620,30 +635,36 @@ spec:
                   properties:
                     annotations:
                       type: object
+                      description: Annotations to add to the worker pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     labels:
                       type: object
+                      description: Labels to add to the worker pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     nodeSelector:
                       type: object
+                      description: Labels that a node must have to run a worker pod.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     priorityClassName:
                       type: string
+                      description: PriorityClass of the worker pods.
                       maxLength: 253
                     tolerations:
                       type: array
+                      description: Tolerations to add to the worker pods.
                       maxItems: 64
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     affinity:
                       type: object
+                      description: Affinity rules. podAntiAffinity replaces the default zone spread.
                       x-kubernetes-preserve-unknown-fields: true
                 acceptLoss:
                   type: string
@@ -684,6 +705,7 @@ spec:
                   properties:
                     pruned:
                       type: boolean
+                      description: Whether pruned spec fields are still missing.
                     revision1:
                       type: boolean
                     revision2:
@@ -692,12 +714,16 @@ spec:
                       type: boolean
                     revision4:
                       type: boolean
+                    revision5:
+                      type: boolean
                 observedGeneration:
                   type: integer
+                  description: The metadata.generation that this status reflects.
                   format: int64
                   minimum: 0
                 phase:
                   type: string
+                  description: The most urgent state of the cluster, such as Running or Repairing.
                 message:
                   type: string
                   description: The operation in progress, and what it is waiting for.
@@ -713,37 +739,46 @@ spec:
                   format: int32
                 readyWorkers:
                   type: integer
+                  description: Number of desired workers whose pods are ready.
                   format: int32
                 selector:
                   type: string
                   description: Label selector of the worker pods, for the scale subresource.
                 image:
                   type: string
+                  description: The desired worker image. Not all workers run it during an upgrade.
                 ringVersion:
                   type: integer
+                  description: Version of the ring configuration, which assigns partitions to workers.
                   format: int64
                   minimum: 0
                 partitions:
                   type: object
+                  description: Number of partitions in each state.
                   properties:
                     total:
                       type: integer
+                      description: Number of partitions.
                       format: int64
                       minimum: 0
                     fullyReplicated:
                       type: integer
+                      description: Partitions whose replicas are all in sync.
                       format: int64
                       minimum: 0
                     underReplicated:
                       type: integer
+                      description: Available partitions with fewer in-sync replicas than configured.
                       format: int64
                       minimum: 0
                     withoutQuorum:
                       type: integer
+                      description: Partitions that are unavailable.
                       format: int64
                       minimum: 0
                     moving:
                       type: integer
+                      description: Partitions that are being reconfigured or are building a new replica.
                       format: int64
                       minimum: 0
                 access:
@@ -755,15 +790,18 @@ spec:
                       description: The authentication mode of the policy.
                     version:
                       type: integer
+                      description: Version of the policy. It increases with every change.
                       format: int64
                       minimum: 0
                     hash:
                       type: string
+                      description: SHA-256 hash of the policy.
                     enforcedBy:
                       type: string
                       description: Workers that enforce this version, out of all workers.
                     message:
                       type: string
+                      description: Why issuer keys or KvorumAccess objects cannot be read, if they cannot.
                     issuers:
                       type: array
                       description: Trusted token issuers and their public keys.
@@ -772,27 +810,34 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                 conditions:
                   type: array
+                  description: Standard Kubernetes status conditions.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
+                        description: The aspect of the object that the condition describes, such as Ready.
                       status:
                         type: string
+                        description: Whether the condition is met.
                         enum:
                           - 'True'
                           - 'False'
                           - Unknown
                       reason:
                         type: string
+                        description: The cause of the status, as one CamelCase word.
                       message:
                         type: string
+                        description: Human-readable details.
                       observedGeneration:
                         type: integer
+                        description: The metadata.generation that this status reflects.
                         format: int64
                         minimum: 0
                       lastTransitionTime:
                         type: string
+                        description: When the status last changed.
                         format: date-time
                     required:
                       - type

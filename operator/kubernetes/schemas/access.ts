@@ -3,11 +3,11 @@
  * it too.
  */
 import { z } from 'zod';
-import { conditions, count } from './fields.js';
+import { conditions, observedGeneration } from './fields.js';
 
 export const accessObjectStatus = z
   .object({
-    observedGeneration: count,
+    observedGeneration,
     enforcedBy: z.string().describe('Workers that enforce this object, out of all workers.'),
     conditions,
   })

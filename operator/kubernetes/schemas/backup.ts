@@ -19,9 +19,9 @@ const immutable = (kind: string): [string, string] => [
 /** The status fields of both backups and restores. */
 const operationStatus = {
   phase: z.string().describe('The current stage or, once completedAt is set, the outcome.'),
-  message: z.string(),
+  message: z.string().describe('Details of the result, or why the operation is waiting or has failed.'),
   recoveryPoint: z.string().describe('The point in time at which the data is consistent.'),
-  startedAt: z.string(),
+  startedAt: z.string().describe('When the operation started.'),
   completedAt: z.string().describe('When the operation succeeded or failed.'),
   progress: z.string().describe('Completed partitions, out of all partitions.'),
   conditions,
@@ -59,11 +59,11 @@ export const scheduleSpec = z.object({
   retention: z
     .object({
       last: retained.describe('Number of most recent successful backups to retain.'),
-      hourly: retained,
-      daily: retained,
-      weekly: retained,
-      monthly: retained,
-      yearly: retained,
+      hourly: retained.describe('Number of hours for which one backup each is retained.'),
+      daily: retained.describe('Number of days for which one backup each is retained.'),
+      weekly: retained.describe('Number of weeks for which one backup each is retained.'),
+      monthly: retained.describe('Number of months for which one backup each is retained.'),
+      yearly: retained.describe('Number of years for which one backup each is retained.'),
     })
     .partial()
     .optional()

@@ -10,14 +10,15 @@ const persistentVolumeClaim = z.object({
 const s3 = (bucket: z.ZodString, endpoint: z.ZodString) =>
   z
     .object({
-      bucket: bucket.min(3).max(63),
+      bucket: bucket.min(3).max(63).describe('Name of the bucket.'),
       prefix: z.string().max(512).optional().describe('Prefix of all object names.'),
-      region: z.string().max(64).optional(),
+      region: z.string().max(64).optional().describe('Region of the bucket, such as eu-central-1.'),
       endpoint: endpoint.max(512).optional().describe('URL of an S3-compatible server. Defaults to AWS.'),
     })
     .describe('An Amazon S3 or S3-compatible bucket.');
 
-const location = z.object({ s3: s3(z.string(), z.string()), persistentVolumeClaim }).partial();
+const sourceVolume = persistentVolumeClaim.describe('The volume that contains the backups.');
+const location = z.object({ s3: s3(z.string(), z.string()), persistentVolumeClaim: sourceVolume }).partial();
 export type BackupLocation = z.infer<typeof location>;
 
 const target = z
@@ -59,25 +60,28 @@ const logArchive = z
   .partial()
   .describe('Continuous archiving of committed writes to the backup target.');
 
+const agePublicKey = z
+  .string()
+  .max(62)
+  .regex(/^age1[02-9ac-hj-np-z]{58}$/);
 const credentialsSecret = 'Name of a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.';
 
 export const clusterBackup = z
   .object({
     target,
-    credentials: z.object({
-      secretName: objectNameSchema
-        .optional()
-        .describe(`${credentialsSecret} It is reread for each backup. Defaults to the pods' cloud identity.`),
-    }),
+    credentials: z
+      .object({
+        secretName: objectNameSchema
+          .optional()
+          .describe(
+            `${credentialsSecret} It is reread for each backup. Defaults to the pods' cloud identity.`,
+          ),
+      })
+      .describe('Credentials for an S3 target.'),
     encryption: z
       .object({
         recipients: z
-          .array(
-            z
-              .string()
-              .max(62)
-              .regex(/^age1[02-9ac-hj-np-z]{58}$/),
-          )
+          .array(agePublicKey)
           .max(16)
           .optional()
           .describe('The age public keys to encrypt to. Any of their private keys can decrypt the backups.'),

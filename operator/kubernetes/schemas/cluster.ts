@@ -6,7 +6,7 @@ import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { workersMax } from '../objects/object-names.js';
 import { clusterBackup, clusterRestore } from './cluster-backup.js';
-import { celRules, conditions, count, objectNameSchema } from './fields.js';
+import { celRules, conditions, count, objectNameSchema, observedGeneration } from './fields.js';
 
 export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
 
@@ -95,7 +95,7 @@ const clients = z
       ),
     issuerRef: z
       .object({
-        name: objectNameSchema.min(1),
+        name: objectNameSchema.min(1).describe('Name of the issuer.'),
         kind: objectNameSchema.optional().describe('Issuer (default) or ClusterIssuer.'),
         group: objectNameSchema.optional().describe('API group of the issuer. Defaults to cert-manager.io.'),
       })
@@ -117,12 +117,12 @@ const clients = z
 
 const pod = z
   .object({
-    annotations: stringMap,
-    labels: stringMap,
-    nodeSelector: stringMap,
-    priorityClassName: objectNameSchema,
-    tolerations: z.array(z.looseObject({})).max(64),
-    affinity: z.looseObject({}),
+    annotations: stringMap.describe('Annotations to add to the worker pods.'),
+    labels: stringMap.describe('Labels to add to the worker pods.'),
+    nodeSelector: stringMap.describe('Labels that a node must have to run a worker pod.'),
+    priorityClassName: objectNameSchema.describe('PriorityClass of the worker pods.'),
+    tolerations: z.array(z.looseObject({})).max(64).describe('Tolerations to add to the worker pods.'),
+    affinity: z.looseObject({}).describe('Affinity rules. podAntiAffinity replaces the default zone spread.'),
   })
   .partial();
 
@@ -187,16 +187,23 @@ export const clusterSpec = z
       .max(500)
       .optional()
       .describe("Worker image. Defaults to the operator's image. Changing it starts a rolling upgrade."),
-    imagePullPolicy: z.enum(['Always', 'IfNotPresent', 'Never']).default('IfNotPresent'),
+    imagePullPolicy: z
+      .enum(['Always', 'IfNotPresent', 'Never'])
+      .default('IfNotPresent')
+      .describe('Pull policy of the worker image.'),
     imagePullSecrets: z
-      .array(z.object({ name: objectNameSchema }))
+      .array(z.object({ name: objectNameSchema.describe('Name of a Secret in the same namespace.') }))
       .max(16)
-      .optional(),
+      .optional()
+      .describe('Secrets with the credentials for pulling the worker image.'),
     storage: storage
       .prefault({})
       .describe('The persistent volume of each worker. Volumes are retained when the cluster is deleted.'),
     resources: z
-      .object({ requests: quantities, limits: quantities })
+      .object({
+        requests: quantities.describe('Resources reserved for each worker, such as cpu and memory.'),
+        limits: quantities.describe('Maximum resources that each worker may use.'),
+      })
       .partial()
       .optional()
       .describe('Resource requests and limits of the worker containers.'),
@@ -249,10 +256,10 @@ export type ClusterSpecFields = z.infer<typeof clusterSpec>;
 export const clusterAccessStatus = z
   .object({
     mode: z.string().describe('The authentication mode of the policy.'),
-    version: count,
-    hash: z.string(),
+    version: count.describe('Version of the policy. It increases with every change.'),
+    hash: z.string().describe('SHA-256 hash of the policy.'),
     enforcedBy: z.string().describe('Workers that enforce this version, out of all workers.'),
-    message: z.string(),
+    message: z.string().describe('Why issuer keys or KvorumAccess objects cannot be read, if they cannot.'),
     issuers: z.array(z.looseObject({})).describe('Trusted token issuers and their public keys.'),
   })
   .partial();
@@ -261,27 +268,28 @@ export const clusterStatus = z
   .object({
     // The CRD generator adds one `revisionN` marker per schema revision.
     schema: z
-      .object({ pruned: z.boolean().optional() })
+      .object({ pruned: z.boolean().optional().describe('Whether pruned spec fields are still missing.') })
       .describe('Markers by which the operator detects that an older CRD has pruned this object.'),
-    observedGeneration: count,
-    phase: z.string(),
+    observedGeneration,
+    phase: z.string().describe('The most urgent state of the cluster, such as Running or Repairing.'),
     message: z.string().describe('The operation in progress, and what it is waiting for.'),
     ready: z.string().describe('Ready workers, out of the desired number.'),
     replicated: z.string().describe('Fully replicated partitions, out of all partitions.'),
     replicas: z.int32().describe('Number of worker pods, for the scale subresource.'),
-    readyWorkers: z.int32(),
+    readyWorkers: z.int32().describe('Number of desired workers whose pods are ready.'),
     selector: z.string().describe('Label selector of the worker pods, for the scale subresource.'),
-    image: z.string(),
-    ringVersion: count,
+    image: z.string().describe('The desired worker image. Not all workers run it during an upgrade.'),
+    ringVersion: count.describe('Version of the ring configuration, which assigns partitions to workers.'),
     partitions: z
       .object({
-        total: count,
-        fullyReplicated: count,
-        underReplicated: count,
-        withoutQuorum: count,
-        moving: count,
+        total: count.describe('Number of partitions.'),
+        fullyReplicated: count.describe('Partitions whose replicas are all in sync.'),
+        underReplicated: count.describe('Available partitions with fewer in-sync replicas than configured.'),
+        withoutQuorum: count.describe('Partitions that are unavailable.'),
+        moving: count.describe('Partitions that are being reconfigured or are building a new replica.'),
       })
-      .partial(),
+      .partial()
+      .describe('Number of partitions in each state.'),
     access: clusterAccessStatus.describe('The access policy that was last sent to the workers.'),
     conditions,
   })

@@ -14,6 +14,8 @@ export function celRules(...rules: [rule: string, message: string][]): Record<st
 export const objectNameSchema = z.string().max(253);
 export const count = z.int().min(0);
 
+export const observedGeneration = count.describe('The metadata.generation that this status reflects.');
+
 export const clusterName = z.string().max(40).describe('Name of the KvorumCluster in the same namespace.');
 
 export const timestamp = z
@@ -29,12 +31,17 @@ export const decryptionKey = z.object({
 export const conditions = z
   .array(
     z.object({
-      type: z.string(),
-      status: z.string().meta({ enum: ['True', 'False', 'Unknown'] }),
-      reason: z.string(),
-      message: z.string(),
-      observedGeneration: count.optional(),
-      lastTransitionTime: z.string().meta({ format: 'date-time' }),
+      type: z.string().describe('The aspect of the object that the condition describes, such as Ready.'),
+      status: z
+        .string()
+        .meta({ description: 'Whether the condition is met.', enum: ['True', 'False', 'Unknown'] }),
+      reason: z.string().describe('The cause of the status, as one CamelCase word.'),
+      message: z.string().describe('Human-readable details.'),
+      observedGeneration: observedGeneration.optional(),
+      lastTransitionTime: z
+        .string()
+        .meta({ description: 'When the status last changed.', format: 'date-time' }),
     }),
   )
+  .describe('Standard Kubernetes status conditions.')
   .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] });
