@@ -52,7 +52,7 @@ export interface ControllerOptions {
    * or '' if there is none.
    */
   confirmedLossToken?: () => string;
-  /** A `RestoreSpec` as JSON, from which a new cluster is restored; '' to start empty. */
+  /** The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`; '' to start empty. */
   restore?: string;
   /** Kvorum version to record in backups. */
   release?: string;
@@ -87,11 +87,8 @@ export class Controller implements ControllerInbox {
 
   constructor(private readonly options: ControllerOptions) {
     this.stats = options.stats ?? new OperatorStats();
-    this.machine = new ControllerMachine({
-      ...options,
-      home: options.deploymentId,
-      stats: this.stats.control,
-    });
+    const { control } = this.stats;
+    this.machine = new ControllerMachine({ ...options, home: options.deploymentId, stats: control });
     const { clusterId, deploymentId, release = '', clock, connections, observe } = options;
     const shared = {
       ...{ clusterId, deploymentId, release, clock },
@@ -112,13 +109,15 @@ export class Controller implements ControllerInbox {
       send: (worker, command) => connections.send(worker, { type: 'log', order: command }),
     });
     this.keyRestores = new KeyRestoreRunner({
-      clock,
-      view: () => this.controllerView(),
+      ...shared,
       send: (worker, command) => connections.send(worker, { type: 'keyRestore', order: command }),
     });
   }
 
-  /** Loads the ring configuration and starts the controller. `workersExpected` may be called before this. */
+  /**
+   * Loads the ring configuration and starts the controller. The list of expected workers and the access
+   * policy may be set before this call.
+   */
   start(): void {
     this.running = true;
     this.step({ type: 'expected', workers: this.expected });
@@ -148,8 +147,9 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Prepares for shutdown: the controller starts no more non-urgent work. Returns true once no partition
-   * reconfiguration is running or recorded as pending.
+   * Prepares for shutdown by stopping the controller from starting non-urgent work. Returns whether all
+   * partition reconfigurations have completed, including those that the ring configuration records as
+   * pending.
    */
   finish(): boolean {
     this.machine.finish();
@@ -157,7 +157,10 @@ export class Controller implements ControllerInbox {
     return batches.length === 0 && record?.partitions.some(({ epoch, attempt }) => attempt > epoch) !== true;
   }
 
-  /** Stops the controller. The next controller completes any work in progress, except for a backup. */
+  /**
+   * Stops the controller. A running backup is cancelled; the next controller completes all other work in
+   * progress.
+   */
   stop(): void {
     this.backups.stop();
     this.log.stop();

@@ -55,7 +55,6 @@ import { streamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import type { Server } from 'node:http';
-import type { ControllerHostOptions } from './kubernetes/controller-host.js';
 import { emptyPartitionCounts, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
 import { restartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
@@ -111,10 +110,8 @@ function connectWorkers(
   return new TcpWorkerConnections(options, inbox);
 }
 
-async function runLocally(
-  { clusterId, dataDir, values, limits, warnings }: ControllerConfiguration,
-  logger: Logger,
-) {
+async function runLocally(configuration: ControllerConfiguration, logger: Logger) {
+  const { clusterId, dataDir, values, limits, warnings } = configuration;
   for (const warning of warnings) logger.warn('setting ignored', { warning });
   prepareDataDirectory(dataDir, /^ring\.json/);
   const metrics = createMetrics(values);
@@ -153,11 +150,9 @@ async function runLocally(
   const source = { controller: id, heartbeatTimeoutMs, controllerView, active: () => id, backup };
   const fetchActivity = createActivityFetcher(keys);
   const page = createLocalStatusPage(dataDir, { streamId: runId, source, fetchActivity, timers });
-  const input = {
-    counts: () => controller.status().partitions,
-    shouldReportLoss: () => controller.ring() !== null,
-  };
-  const events = new ClusterEvents(timers, input, page.emit);
+  const counts = () => controller.status().partitions;
+  const shouldReportLoss = () => controller.ring() !== null;
+  const events = new ClusterEvents(timers, { counts, shouldReportLoss }, page.emit);
   const isLeader = () => controllerView().halted === '';
   registerControllerMetrics(metrics, { controllerView, isLeader, stats, now: () => timers.now() });
   const backups = { clusterId, ...startLocalBackups(controller, values, timers, stats, keys) };
@@ -195,13 +190,15 @@ function localStatusSource(controller: Controller, connections: TcpWorkerConnect
   };
 }
 
-/** Creates the status page, with the events persisted by the previous controller. */
+/**
+ * Creates the status page for local mode, and loads the cluster events that the previous controller process
+ * saved in `dataDir`.
+ */
 function createLocalStatusPage(dataDir: string, options: StatusPageOptions): StatusPage {
   const eventFile = new EventFile(path.join(dataDir, `${ringFile}.events`));
   const page = new StatusPage({ ...options, persist: (events) => eventFile.write(events) });
   page.mergeEvents(eventFile.read());
-  page.startPolling();
-  return page;
+  return page.startPolling();
 }
 
 function safetyOf(controllerView: ControllerView | null): RestartSafety[] | null {
@@ -219,7 +216,7 @@ function notReadyLocally(controller: Controller): string | null {
   return record === null ? waitingFor : null;
 }
 
-/** Adds closing `server` as the last step of `shutdown`, and starts the shutdown on a termination signal. */
+/** Runs `shutdown` when the process receives a termination signal. Its last step closes the HTTP server. */
 function shutDownOnSignals(shutdown: Shutdown, server: Server): void {
   shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
     server.close();
@@ -247,10 +244,8 @@ const standbyStatus: ClusterStatus = {
 };
 
 function prepareOnKubernetes(): Startup {
-  const program = {
-    name: 'kvorum-operator',
-    description: 'Runs the Kubernetes operator of a Kvorum cluster.',
-  };
+  const description = 'Runs the Kubernetes operator of a Kvorum cluster.';
+  const program = { name: 'kvorum-operator', description };
   const { values, warnings } = readSettings(program, operatorSettings, (given) => {
     const problems = [...limitsFromSettings(given).problems, ...validateLeaseTiming(given)];
     return given.cluster === null ? [...problems, '--cluster is required'] : problems;
@@ -267,6 +262,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   const { ClientTransport } = await import('./kubernetes/api/client-transport.js');
   const { config, namespace } = readKubeConfiguration();
   const metrics = createMetrics(values);
+  const streamMetrics = new StreamMetrics(metrics);
   const { limits } = limitsFromSettings(values);
 
   const identity = values.podName ?? `${hostname()}-${process.pid}`;
@@ -282,7 +278,12 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     leaseDurationMs: values.leaderElectLeaseDurationMs,
     leaseRetryMs: values.leaderElectRetryPeriodMs,
     limits,
-    createConnections: connectionFactory(logger, new StreamMetrics(metrics)),
+    // Each controller that the operator starts gets its own connections.
+    createConnections: (id, cluster, limits, inbox, keys) => {
+      const runId = formatBootId(randomId(), cluster.deploymentId, localCapabilities);
+      const self = { id, clusterId: clusterIdOf(cluster), runId };
+      return connectWorkers(self, { keys, limits, logger, metrics: streamMetrics }, inbox);
+    },
     watchProcess: watchProcessExit,
     port: values.port,
     log: logger,
@@ -292,7 +293,6 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     managesDefinitions: values.crdFile !== 'none',
     fetchPublic: fetchPublicJson,
   });
-  const source = operatorStatusSource(operator);
   const controllerView = () => operator.controllerView();
   const isLeader = () => operator.isActive;
   registerControllerMetrics(metrics, { controllerView, isLeader, stats, now: () => timers.now() });
@@ -304,15 +304,9 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     fetchActivity: createActivityFetcher(operator.keys),
     timers,
   }).startPolling();
-  const { viewers } = page;
-  const server = createStatusServer({
-    id: identity,
-    source,
-    metrics,
-    logger,
-    viewers,
-    allowedOrigins: values,
-  });
+
+  const routes = { source: operatorStatusSource(operator), viewers: page.viewers };
+  const server = createStatusServer({ id: identity, metrics, logger, allowedOrigins: values, ...routes });
   const port = await listenOn(server, values.host, values.port);
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
@@ -332,18 +326,6 @@ function operatorStatusSource(operator: KubernetesOperator): StatusSource {
     pidOf: () => null,
     notReady: () => operator.notReady(),
     backup,
-  };
-}
-
-/** Returns a factory of worker connections. Each controller that the operator starts gets its own. */
-function connectionFactory(
-  logger: Logger,
-  metrics: StreamMetrics,
-): ControllerHostOptions['createConnections'] {
-  return (id, cluster, limits, inbox, keys) => {
-    const runId = formatBootId(randomId(), cluster.deploymentId, localCapabilities);
-    const self = { id, clusterId: clusterIdOf(cluster), runId };
-    return connectWorkers(self, { keys, limits, logger, metrics }, inbox);
   };
 }
 

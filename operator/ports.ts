@@ -30,7 +30,8 @@ export interface Timers extends Clock {
 export type ProcessExitWatcher = (address: Address, ended: () => void) => () => void;
 
 /**
- * Opaque identifier of one version of the persisted ring configuration, like a Kubernetes resourceVersion.
+ * Opaque identifier of one stored version of the ring configuration, used for compare-and-swap like a
+ * Kubernetes resourceVersion.
  */
 export type Revision = string;
 
@@ -38,8 +39,10 @@ export type Revision = string;
 export interface RingStore {
   load(done: (result: RingLoadOutcome) => void): void;
   /**
-   * Compare-and-swap: replaces the ring configuration if its revision is still `expected`, or creates it if
-   * `expected` is null and none exists. The metadata in `notes` is stored in the same atomic write.
+   * Stores the ring configuration `record` and its metadata `notes` in one atomic compare-and-swap.
+   *
+   * @param expected - The revision that must still be stored; null requires that no ring configuration
+   *   exists.
    */
   swap(
     expected: Revision | null,

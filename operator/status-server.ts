@@ -3,7 +3,7 @@
  * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
 import { createServer, type Server } from 'node:http';
-import express, { type Express } from 'express';
+import express, { type Express, type Response } from 'express';
 import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
@@ -58,20 +58,17 @@ export interface StatusServerOptions {
   backups?: BackupRoutesOptions;
 }
 
-/** Error message for `/ui/` if no worker is reachable. Browsers cannot reach the addresses of pods. */
+/**
+ * Error message for `/ui/` if there is no worker to redirect to. That is always the case on Kubernetes, where
+ * browsers cannot reach pod addresses.
+ */
 const noDataBrowser =
   'The data browser is served by the workers, and none is reachable from this host. ' +
   'On Kubernetes, run `kubectl kvorum ui` to open it.';
-const paths = [
-  '/',
-  '/v1/status',
-  '/v1/restart-safety',
-  '/v1/ring',
-  '/livez',
-  '/readyz',
-  '/startupz',
-  '/metrics',
-];
+const noRing = 'The ring does not exist yet: it is created once the workers are up.';
+const tooManyViewers = 'The status page has too many viewers. Close another tab and retry.';
+const apiPaths = ['/v1/status', '/v1/restart-safety', '/v1/ring'];
+const paths = ['/', ...apiPaths, '/livez', '/readyz', '/startupz', '/metrics'];
 /**
  * Request timeout of the status server, in milliseconds. It can be short because requests have little or no
  * body.
@@ -103,20 +100,12 @@ function createApp(options: StatusServerOptions): Express {
     const workers = source.safety();
     if (workers === null)
       throw new KvorumError('unavailable', 'This controller is a standby, or has not loaded the ring yet.');
-    jsonResponse(response, {
-      summary: formatRestartSafety(workers),
-      workers,
-      backup: source.backup?.(),
-      reportedBy: id,
-    });
+    const summary = formatRestartSafety(workers);
+    jsonResponse(response, { summary, workers, backup: source.backup?.(), reportedBy: id });
   });
   addGetRoute(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();
-    if (ring === null)
-      throw new KvorumError(
-        'unavailable',
-        'The ring does not exist yet: it is created once the workers are up.',
-      );
+    if (ring === null) throw new KvorumError('unavailable', noRing);
     jsonResponse(response, ring);
   });
   addGetRoute(app, '/ui/', (request, response) => {
@@ -130,14 +119,9 @@ function createApp(options: StatusServerOptions): Express {
   if (backups !== undefined) addBackupRoutes(app, backups, logger);
   const probes = { live: () => null, started: () => null, ready: () => source.notReady() };
   addProbeRoutes(app, { probes, metrics });
-  app.use(
-    createStatusPageRouter(viewers, (response) =>
-      sendResponse(
-        response,
-        problemResponse('unavailable', 'The status page has too many viewers. Close another tab and retry.'),
-      ),
-    ),
-  );
+  const reject = (response: Response) =>
+    sendResponse(response, problemResponse('unavailable', tooManyViewers));
+  app.use(createStatusPageRouter(viewers, reject));
   rejectOtherMethods(app, '/');
   installFallbackHandlers(app, new RequestErrorBoundary(logger, metrics), paths);
   return app;

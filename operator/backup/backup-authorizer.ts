@@ -37,14 +37,8 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
   /** Asks a worker to identify the caller. Resolves to null if the worker rejects the credentials. */
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
-      const url = `${worker}/v1/whoami`;
-      return (await fetchFromProcess(keys, {
-        url,
-        headers,
-        onBehalfOf,
-        timeoutMs,
-        maxBytes,
-      })) as Caller;
+      const request = { url: `${worker}/v1/whoami`, headers, onBehalfOf, timeoutMs, maxBytes };
+      return (await fetchFromProcess(keys, request)) as Caller;
     } catch (error) {
       if (error instanceof HttpStatusError && error.status === 401) return null;
       throw error;

@@ -12,12 +12,8 @@ type HealthInput = Pick<OperatorStats, 'backups' | 'log'>;
 /** Returns the backup health at the wall-clock time `wallMs`. */
 export function backupHealth({ backups, log }: HealthInput, wallMs: number): BackupSnapshot {
   const { lastSuccessAtMs, lastSuccessBytes } = backups;
-  return {
-    ...assessHealth(backups, log, wallMs),
-    lastSuccessAtMs,
-    lastSuccessBytes,
-    recoveryWindow: log.restorable,
-  };
+  const health = assessHealth(backups, log, wallMs);
+  return { ...health, lastSuccessAtMs, lastSuccessBytes, recoveryWindow: log.restorable };
 }
 
 function assessHealth(stats: BackupStats, log: HealthInput['log'], wallMs: number): Health {
@@ -37,10 +33,8 @@ function assessHealth(stats: BackupStats, log: HealthInput['log'], wallMs: numbe
     const latest = formatTime(log.latestPointMs === 0 ? lastSuccessAtMs : log.latestPointMs);
     const cause = log.problem === '' ? '' : `: ${log.problem.replace(/\.$/, '')}`;
     const objective = `the recovery point objective of ${log.objectiveMs / 1_000} s`;
-    return {
-      state: 'late',
-      message: `The latest restore point (${latest}) is older than ${objective}${cause}`,
-    };
+    const message = `The latest restore point (${latest}) is older than ${objective}${cause}`;
+    return { state: 'late', message };
   }
   const dueMs = stats.dueMs();
   if (dueMs !== null && wallMs > dueMs)
@@ -51,8 +45,6 @@ function assessHealth(stats: BackupStats, log: HealthInput['log'], wallMs: numbe
     return { state: 'good', message: summary + range };
   }
   if (!hasTarget) return { state: 'none', message: 'Backups are disabled' };
-  return {
-    state: 'none',
-    message: dueMs === null ? 'No backup has been created' : 'Waiting for the first scheduled backup',
-  };
+  const message = dueMs === null ? 'No backup has been created' : 'Waiting for the first scheduled backup';
+  return { state: 'none', message };
 }

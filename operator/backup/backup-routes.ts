@@ -36,6 +36,12 @@ export interface BackupRoutesOptions {
   recipients: readonly string[];
 }
 
+const errors = {
+  unknownBackup: 'The backup is neither running nor among the recent backups of this controller.',
+  noTarget: 'Specify a directory: the cluster was started without --backup-target.',
+  notAbsolute: 'The directory must be an absolute path. Configure other targets with --backup-target.',
+  noWriteAccess: 'A backup to a directory requires write access to that directory on the controller host.',
+};
 const maxBodyBytes = 16 * 1024;
 const timeoutMs = 6 * 3_600_000;
 
@@ -72,11 +78,7 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   rejectOtherMethods(app, '/v1/backups', 'GET, HEAD, POST');
   addGetRoute(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
-    if (progress === null)
-      throw new KvorumError(
-        'unknown-path',
-        'The backup is neither running nor among the recent backups of this controller.',
-      );
+    if (progress === null) throw new KvorumError('unknown-path', errors.unknownBackup);
     jsonResponse(response, toBackupJson(progress));
   });
 }
@@ -102,28 +104,15 @@ function toBackupJson(backup: (BackupProgress | BackupSummary) & { archived?: nu
  * @throws KvorumError `malformed-body` if there is no valid target; `forbidden` without proof of write
  *   access.
  */
-function resolveTarget(
-  body: unknown,
-  { target: defaultTarget, recipients }: Pick<BackupRoutesOptions, 'target' | 'recipients'>,
-): TargetSpec {
+function resolveTarget(body: unknown, { target, recipients }: BackupRoutesOptions): TargetSpec {
   const { folder, proof } = (body ?? {}) as Record<string, unknown>;
   if (folder === undefined) {
-    if (defaultTarget !== null) return defaultTarget;
-    throw new KvorumError(
-      'malformed-body',
-      'Specify a directory: the cluster was started without --backup-target.',
-    );
+    if (target !== null) return target;
+    throw new KvorumError('malformed-body', errors.noTarget);
   }
   const spec = typeof folder === 'string' ? parseTarget(folder) : null;
   if (spec === null || !('folder' in spec) || !path.isAbsolute(spec.folder))
-    throw new KvorumError(
-      'malformed-body',
-      'The directory must be an absolute path. Configure other targets with --backup-target.',
-    );
-  if (!verifyWriteAccessProof(spec.folder, proof))
-    throw new KvorumError(
-      'forbidden',
-      'A backup to a directory requires write access to that directory on the controller host.',
-    );
+    throw new KvorumError('malformed-body', errors.notAbsolute);
+  if (!verifyWriteAccessProof(spec.folder, proof)) throw new KvorumError('forbidden', errors.noWriteAccess);
   return withEncryptionRecipients(spec, recipients);
 }

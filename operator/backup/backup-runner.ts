@@ -14,6 +14,7 @@ import {
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import { formatBackupId, timelineDirectory } from '../../core/backup/target-layout.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
+import type { SourceSelectionInput } from '../../core/backup/source-selection.js';
 import { formatTarget, type TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import { hasCapability } from '../../core/protocol/model/boot-id.js';
@@ -40,7 +41,10 @@ export interface BackupRequest {
   target: TargetSpec;
   /** Timeout after which the backup fails, in milliseconds. */
   timeoutMs: number;
-  /** Wall-clock time until which the backup is retained regardless of the retention policy; 0 for none. */
+  /**
+   * Unix time in milliseconds before which the retention policy must not delete the backup; 0 for no such
+   * limit.
+   */
   keepUntilMs: number;
 }
 
@@ -59,8 +63,8 @@ interface PendingListing {
 const tickMs = 250;
 const listTimeoutMs = 600_000;
 /**
- * Interval at which the backup target is listed to check that it is accessible, in milliseconds. Not needed
- * with a log archive, whose regular writes reveal problems.
+ * Interval at which the backup target is listed to check that it is accessible, in milliseconds. The check is
+ * skipped while log archiving is enabled, because the archive's regular writes reveal the same problems.
  */
 const targetCheckIntervalMs = 600_000;
 /** Maximum number of finished backups kept for status reporting. */
@@ -161,9 +165,7 @@ export class BackupRunner {
    */
   list(target: TargetSpec, keep: RetentionPolicy | null, done: (listing: BackupListing) => void): void {
     const { clock, view, send } = this.options;
-    const available = view()
-      .workers.all()
-      .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
+    const available = availableWorkers(view());
     const pruner = available.find(({ runId }) => hasCapability(runId, 'rpo'));
     const worker = (pruner ?? available[0])?.id;
     const run = randomId();
@@ -193,8 +195,7 @@ export class BackupRunner {
     this.tickedAt = now;
     const expired = this.listings.filter(({ deadline }) => now >= deadline);
     for (const { run } of expired) this.finishListing(failedListing(run, 'the listing timed out'));
-    const { record, workers, view } = this.options.view();
-    const input = record === null || view === null ? null : { record, workers };
+    const input = toSelectionInput(this.options.view());
     this.execute(this.run?.tick(now, this.options.clock.wall(), input) ?? []);
   }
 
@@ -242,6 +243,17 @@ export class BackupRunner {
   stop(): void {
     this.execute(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
   }
+}
+
+/** Returns the workers that are connected and alive, and can therefore be given backup or restore work. */
+export function availableWorkers({ workers }: ControllerView) {
+  const all = workers.all();
+  return all.filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
+}
+
+/** Returns the input for choosing which replicas to back up from, or null if the controller has none yet. */
+export function toSelectionInput({ record, workers, view }: ControllerView): SourceSelectionInput | null {
+  return record === null || view === null ? null : { record, workers };
 }
 
 /** Returns a string that identifies the location of a backup target, ignoring its encryption settings. */

@@ -8,41 +8,39 @@ import type { LogArchive } from '../../core/backup/log-archive.js';
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';
-import type { Clock } from '../ports.js';
-import type { BackupRunner } from './backup-runner.js';
+import type { BackupRunner, BackupRunnerOptions } from './backup-runner.js';
 
-export interface BaseBackupSchedulerOptions {
-  clock: Clock;
+export interface BaseBackupSchedulerOptions extends Pick<BackupRunnerOptions, 'clock' | 'log'> {
   stats: LogArchiveStats;
   backups: Pick<BackupRunner, 'start' | 'list' | 'current'>;
-  log: (message: string, fields: Record<string, string | number>) => void;
 }
 
 const listIntervalMs = 3_600_000;
 const listRetryMs = 30_000;
 /**
- * Minimum and maximum backoff between base backups. Each gap in the log archive requires a new base backup,
- * so repeated gaps would otherwise cause continuous backups.
+ * Minimum and maximum delay between base backups (the full backups on which the archived log is replayed).
+ * Each gap in the log archive requires a new one, so without a delay, repeated gaps would cause continuous
+ * backups.
  */
 const backoffMinMs = 30_000;
 const backoffMaxMs = 1_800_000;
 const deadlineMs = 6 * 3_600_000;
 /**
- * Delay before the first fallback backup while the log archive cannot create restore points. The interval
- * then doubles, which limits load and storage.
+ * Time for which the log archive must fail to create restore points before a full backup is taken instead.
+ * The interval between further such backups doubles each time, which limits load and storage use.
  */
 const outageBackupFirstMs = 300_000;
 const outageBackupMaxMs = 86_400_000;
 
 /**
- * Periodically lists the stored backups, and starts a full backup when the log archive has no base to be
- * replayed on.
+ * Periodically lists the stored backups, and starts a full backup if there is none on which the archived log
+ * can be replayed.
  */
 export class BaseBackupScheduler {
   private nextListAt = -Infinity;
   /**
-   * Start time of the archive's contiguous log range when the backups were last listed. A change triggers a
-   * new listing.
+   * The time from which the archived log had no gaps, as of the last listing of the backups. If that time
+   * changes, the backups are listed again.
    */
   private listedSinceMs = 0;
   private isListing = false;
@@ -50,8 +48,8 @@ export class BaseBackupScheduler {
   private backupAllowedAt = -Infinity;
   private backoffMs = backoffMinMs;
   /**
-   * The ID of a base backup that still exists but must be replaced, for example because the encryption keys
-   * changed; null if there is none.
+   * ID of a base backup (a full backup on which the archived log is replayed) that must be replaced by a new
+   * one, for example because the encryption keys changed; null if there is none.
    */
   private obsoleteId: string | null = null;
   private outage: { backupAt: number; intervalMs: number; hasBackup: boolean } | null = null;
@@ -63,9 +61,9 @@ export class BaseBackupScheduler {
   ) {}
 
   /**
-   * Starts a listing or a backup if one is due.
+   * Lists the stored backups or starts a full backup, if either is due.
    *
-   * @param keepMs - The length of the recovery window.
+   * @param keepMs - How far back point-in-time recovery must be possible, in milliseconds.
    */
   tick(now: number, keepMs: number): void {
     const { backups, stats } = this.options;
@@ -84,8 +82,8 @@ export class BaseBackupScheduler {
   }
 
   /**
-   * Handles files that have disappeared from the backup target. Nothing is reported as restorable until the
-   * target has been listed again.
+   * Called when files have disappeared from the backup target. Resets the reported recovery window, and
+   * schedules a listing of the target to determine what can still be restored.
    */
   handleFileLoss(): void {
     const { stats } = this.options;

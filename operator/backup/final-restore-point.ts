@@ -21,10 +21,6 @@ export async function writeFinalRestorePoint(
   const deadline = timers.now() + finalRestorePointTimeoutMs;
   while (log.finish() === 'pending' && timers.now() < deadline)
     await new Promise<void>((resolve) => timers.after(pollMs, resolve));
-  const isWritten = log.finish() === 'written';
-  report(
-    isWritten
-      ? 'final restore point written'
-      : 'final restore point not written; the backup lacks the latest writes',
-  );
+  if (log.finish() === 'written') report('final restore point written');
+  else report('final restore point not written; the backup lacks the latest writes');
 }

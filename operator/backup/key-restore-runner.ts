@@ -17,6 +17,7 @@ import type { ControllerView } from '../../core/control/status/controller-view.j
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { randomId } from '../../platform/random.js';
 import type { Clock } from '../ports.js';
+import { availableWorkers } from './backup-runner.js';
 
 /** A request to restore keys. */
 export interface KeyRestoreRequest {
@@ -45,11 +46,9 @@ export interface KeyRestoreProgress {
   /** Number of completed partitions. */
   done: number;
   counts: KeyRestoreCounts;
-  /**
-   * Example keys that were restored or overwritten. The `kept` field has examples of keys that were skipped
-   * because they have a different value.
-   */
+  /** Examples of keys that were created or overwritten. */
   changed: string[];
+  /** Examples of keys that were skipped because their current value differs from the backup. */
   kept: string[];
 }
 
@@ -62,7 +61,7 @@ export interface KeyRestoreRunnerOptions {
 interface ActiveRestore {
   request: KeyRestoreRequest;
   progress: KeyRestoreProgress;
-  /** The restore's progress at the time when it was assigned to the current worker. */
+  /** The progress that earlier workers had made when the current worker took over. */
   before: KeyRestoreProgress;
   run: string;
   /** The assigned worker, or null if there is none. */
@@ -155,21 +154,16 @@ export class KeyRestoreRunner {
 
   private assignWorker(current: ActiveRestore, now: number): void {
     const { request, progress } = current;
-    const available = this.options
-      .view()
-      .workers.all()
-      .filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
+    const available = availableWorkers(this.options.view());
     // Prefer a different worker than in the previous attempt.
     const worker = available.find(({ id }) => id !== current.previousWorker) ?? available[0];
     if (worker === undefined) return this.interrupt('No worker is available.');
     const run = randomId();
-    Object.assign(current, {
-      run,
-      worker: worker.id,
-      previousWorker: worker.id,
-      reportedAt: now,
-      before: progress,
-    });
+    current.run = run;
+    current.worker = worker.id;
+    current.previousWorker = worker.id;
+    current.reportedAt = now;
+    current.before = progress;
     const { target, sourceCluster, backup, existing, isDryRun } = request;
     // Resume at the original recovery point, even if later backups have appeared since.
     const atMs = backup === '' ? (progress.instantMs ?? request.atMs) : request.atMs;
@@ -218,10 +212,8 @@ export class KeyRestoreRunner {
 
 function mergeProgress(before: KeyRestoreProgress, report: KeyRestoreReport): KeyRestoreProgress {
   const { state, reason, id, instantMs, partitions, done } = report;
-  const decodeKeys = (names: readonly Uint8Array[]) =>
-    names.map((name) => Buffer.from(name).toString('utf8'));
   const sample = (known: readonly string[], names: readonly Uint8Array[]) =>
-    known.length > 0 ? [...known] : decodeKeys(names);
+    known.length > 0 ? [...known] : names.map((name) => Buffer.from(name).toString('utf8'));
   return {
     ...{ state, reason, backup: id === '' ? before.backup : id, instantMs: instantMs ?? before.instantMs },
     partitions: Math.max(before.partitions, partitions),

@@ -6,16 +6,18 @@
  */
 import { LogArchive } from '../../core/backup/log-archive.js';
 import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-archive-message.js';
-import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import { timelineDirectory } from '../../core/backup/target-layout.js';
-import type { SourceSelectionInput } from '../../core/backup/source-selection.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { toAsciiJson } from '../../platform/http/response.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';
-import type { Clock } from '../ports.js';
-import { ConsistentCutAdapter, type BackupRunner } from './backup-runner.js';
+import {
+  ConsistentCutAdapter,
+  toSelectionInput,
+  type BackupRunner,
+  type BackupRunnerOptions,
+} from './backup-runner.js';
 import { BaseBackupScheduler } from './base-backup-scheduler.js';
 
 /** The desired configuration of the log archive. */
@@ -27,25 +29,18 @@ export interface LogArchiveSpec {
   keepMs: number;
 }
 
-export interface LogArchiveRunnerOptions {
+export interface LogArchiveRunnerOptions extends Omit<BackupRunnerOptions, 'stats' | 'send'> {
   /** Unique ID of this controller. */
   id: string;
-  clusterId: string;
-  deploymentId: string;
-  release: string;
-  clock: Clock;
   stats: LogArchiveStats;
   backups: Pick<BackupRunner, 'start' | 'list' | 'current' | 'configure'>;
-  view: () => ControllerView;
-  takeCut: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
   send: (worker: WorkerId, command: LogArchiveCommand) => void;
-  log: (message: string, fields: Record<string, string | number>) => void;
 }
 
 interface RunningArchive {
   /**
-   * A string that combines the backup target, cluster incarnation, timeline and restore point interval.
-   * Archiving restarts when it changes.
+   * Identifies the settings with which archiving was started: the backup target, the directory within it, the
+   * timeline and the restore point interval. Archiving restarts when any of them changes.
    */
   key: string;
   archive: LogArchive;
@@ -113,23 +108,12 @@ export class LogArchiveRunner {
     if (this.running?.key === key) return this.running;
     this.end();
     const cut = new ConsistentCutAdapter(takeCut);
-    const archive = new LogArchive({
-      run: this.nextSessionId(),
-      target,
-      directory,
-      release,
-      branch,
-      everyMs,
-      cut,
-    });
+    this.sessionCount += 1;
+    const run = `${options.id}-log-${this.sessionCount}`;
+    const archive = new LogArchive({ run, target, directory, release, branch, everyMs, cut });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;
-  }
-
-  private nextSessionId(): string {
-    this.sessionCount += 1;
-    return `${this.options.id}-log-${this.sessionCount}`;
   }
 
   private execute(commands: ReturnType<LogArchive['tick']>): void {
@@ -152,8 +136,9 @@ export class LogArchiveRunner {
   }
 
   /**
-   * Requests a restore point when a worker starts to shut down. While all workers shut down, restore points
-   * are written continuously, because their last writes cannot be archived later.
+   * Requests a restore point whenever another worker starts to shut down. If all connected workers are
+   * shutting down, requests one restore point after another, because their last writes cannot be archived
+   * after they exit.
    */
   private requestShutdownRestorePoint(running: RunningArchive, { workers }: ControllerView): void {
     const connected = workers.all().filter((input) => input.connected);
@@ -165,10 +150,11 @@ export class LogArchiveRunner {
   }
 
   /**
-   * Writes a final restore point before the controller stops. Call it repeatedly while the controller ticks.
+   * Requests a final restore point before the controller stops, and returns the state of that request. Call
+   * it repeatedly, and keep calling `tick`, until the result is no longer `pending`.
    *
    * @returns `written` once a restore point includes all writes acknowledged before the first call;
-   *   `impossible` if the log is not archived or no worker is connected.
+   *   `impossible` if the log is not being archived or no worker is connected.
    */
   finish(): 'pending' | 'written' | 'impossible' {
     const { running } = this;
@@ -176,12 +162,8 @@ export class LogArchiveRunner {
     if (!running.isFinal) running.archive.requestRestorePoint();
     running.isFinal = true;
     if (!running.archive.hasPendingRequest) return 'written';
-    return this.options
-      .view()
-      .workers.all()
-      .some(({ connected }) => connected)
-      ? 'pending'
-      : 'impossible';
+    const workers = this.options.view().workers.all();
+    return workers.some(({ connected }) => connected) ? 'pending' : 'impossible';
   }
 
   handleReport(worker: WorkerId, report: LogArchiveReport): void {
@@ -209,8 +191,4 @@ export class LogArchiveRunner {
     this.running = null;
     this.options.stats.reset();
   }
-}
-
-function toSelectionInput({ record, workers, view }: ControllerView): SourceSelectionInput | null {
-  return record === null || view === null ? null : { record, workers };
 }

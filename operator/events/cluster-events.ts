@@ -35,13 +35,10 @@ export class ClusterEvents {
     });
   }
 
-  handle(handle: ControllerLogEvent): void {
-    if (
-      handle.fields.event === 'worker_unreachable' &&
-      !this.input.shouldReportLoss(String(handle.fields.worker))
-    )
-      return;
-    this.batcher.handle(handle);
-    this.recovery.handle(handle);
+  handle(logEvent: ControllerLogEvent): void {
+    const { event, worker } = logEvent.fields;
+    if (event === 'worker_unreachable' && !this.input.shouldReportLoss(String(worker))) return;
+    this.batcher.handle(logEvent);
+    this.recovery.handle(logEvent);
   }
 }

@@ -33,14 +33,11 @@ export class EventBatcher {
 
   handle({ fields }: ControllerLogEvent): void {
     const worker = String(fields.worker ?? '');
+    const evidence = String(fields.evidence);
     const downMs = Number(fields.downMs ?? 0);
     switch (fields.event) {
       case 'worker_unreachable':
-        return this.emit(
-          'Warning',
-          'WorkerUnreachable',
-          `${worker} is unreachable: ${String(fields.evidence)}`,
-        );
+        return this.emit('Warning', 'WorkerUnreachable', `${worker} is unreachable: ${evidence}`);
       case 'worker_recovered':
         return this.emit('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(downMs)}`);
       case 'ring_created':
@@ -52,22 +49,14 @@ export class EventBatcher {
         return this.emit('Warning', 'QuorumLost', text);
       }
       case 'partitions_reconfigured':
-        return this.add(String(fields.kind), {
-          count: Number(fields.count),
-          tookMs: Number(fields.tookMs),
-        });
+        return this.add(String(fields.kind), Number(fields.count), Number(fields.tookMs));
       case 'learner_added':
-        return this.add('copy', { count: 1, tookMs: 0 }, String(fields.reason), worker);
+        return this.add('copy', 1, 0, String(fields.reason), worker);
       default:
     }
   }
 
-  private add(
-    kind: string,
-    { count, tookMs }: Pick<EventBatch, 'count' | 'tookMs'>,
-    reason = '',
-    worker = '',
-  ): void {
+  private add(kind: string, count: number, tookMs: number, reason = '', worker = ''): void {
     let batch = this.batches.get(kind);
     if (batch === undefined) {
       batch = { count: 0, tookMs: 0, reasons: new Set(), workers: new Set() };
@@ -102,13 +91,8 @@ export class EventBatcher {
       case 'replace':
         return this.emit('Normal', 'ReplicasReplaced', `Replaced a replica in ${partitions}`);
       case 'copy': {
-        const cause = [...reasons].join(', ');
-        const to = [...workers].join(', ');
-        return this.emit(
-          'Normal',
-          'ReplicaRebuildStarted',
-          `Building replicas of ${partitions} on ${to}: ${cause}`,
-        );
+        const details = `on ${[...workers].join(', ')}: ${[...reasons].join(', ')}`;
+        return this.emit('Normal', 'ReplicaRebuildStarted', `Building replicas of ${partitions} ${details}`);
       }
       default:
     }

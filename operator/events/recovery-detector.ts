@@ -47,10 +47,8 @@ export class RecoveryDetector {
       this.disruptedAt = null;
       return;
     }
-    if (counts.total === 0 || counts.fullyReplicated < counts.total || counts.moving > 0) {
-      this.schedulePoll();
-      return;
-    }
+    if (counts.total === 0 || counts.fullyReplicated < counts.total || counts.moving > 0)
+      return this.schedulePoll();
     const tookMs = this.timers.now() - this.disruptedAt;
     this.disruptedAt = null;
     const subject = counts.total === 1 ? 'The partition is' : `All ${formatPartitionCount(counts.total)} are`;

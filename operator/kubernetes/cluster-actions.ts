@@ -3,6 +3,7 @@
  * that may be stale, so each destructive action first rechecks its preconditions against the API server, and
  * is conditional on the resource version or UID that it checked.
  */
+import type { V1Preconditions } from '@kubernetes/client-node';
 import type { RingLoadOutcome } from '../ports.js';
 import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-objects.js';
 import {
@@ -10,9 +11,11 @@ import {
   isNotFound,
   applyRequest,
   patchRequest,
+  isRefused,
+  isPermanentFailure,
   type ApiResponse,
   type ApiRequest,
-  type ApiTransport,
+  type ClusterContext,
 } from './api/api-transport.js';
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
@@ -30,6 +33,7 @@ import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
 import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
 import type { PodNotReadyUpdate } from './plans/plan-pod-readiness.js';
 import { nodePath, objectPath, volumePath, type Resource } from './api/resource-paths.js';
+import { getObject } from './object-requests.js';
 
 /**
  * The result of an action.
@@ -39,17 +43,14 @@ import { nodePath, objectPath, volumePath, type Resource } from './api/resource-
  * - `unneeded`: a fresh read showed that the action is not required.
  */
 export interface ActionOutcome {
-  type: 'done' | 'later' | 'refused' | 'unneeded';
+  type: 'done' | 'retry' | 'refused' | 'unneeded';
   reason: string;
 }
 
 const done: ActionOutcome = { type: 'done', reason: '' };
-const retry = (reason: string): ActionOutcome => ({ type: 'later', reason });
+const retry = (reason: string): ActionOutcome => ({ type: 'retry', reason });
 
-export interface ClusterActionsOptions {
-  transport: ApiTransport;
-  namespace: string;
-  cluster: string;
+export interface ClusterActionsOptions extends ClusterContext {
   loadRing: (done: (result: RingLoadOutcome) => void) => void;
 }
 
@@ -57,8 +58,7 @@ export class ClusterActions {
   constructor(private readonly options: ClusterActionsOptions) {}
 
   async apply({ resource, name, body }: DesiredObject): Promise<ActionOutcome> {
-    const path = this.path(resource, name);
-    return this.write(applyRequest(path, body));
+    return this.write(applyRequest(this.path(resource, name), body));
   }
 
   /**
@@ -70,11 +70,8 @@ export class ClusterActions {
     observation: ObservedState,
     scale: ScalePlan,
   ): Promise<{ outcome: ActionOutcome; applied: StatefulSet | null }> {
-    const path = this.path('statefulsets', desired.name);
-    const [current, problem] = await Promise.all([
-      this.send({ method: 'GET', path }),
-      this.recheckCluster(observation),
-    ]);
+    const read = getObject(this.options, 'statefulsets', desired.name);
+    const [current, problem] = await Promise.all([read, this.recheckCluster(observation)]);
     const notApplied = (outcome: ActionOutcome) => ({ outcome, applied: null });
     if (problem !== '') return notApplied(retry(problem));
     const absent = isNotFound(current, desired.name);
@@ -90,28 +87,20 @@ export class ClusterActions {
       if (remaining !== '') return notApplied(retry(remaining));
     }
     const { resourceVersion } = actual?.metadata ?? {};
-    const body = resourceVersion === undefined ? desired.body : withVersion(desired.body, resourceVersion);
-    const response = await this.send(applyRequest(path, body));
-    return {
-      outcome: toActionOutcome(response),
-      applied: response.type === 'done' ? (response.body as StatefulSet) : null,
-    };
+    const body = { ...desired.body, metadata: { ...desired.body.metadata, resourceVersion } };
+    const response = await this.send(applyRequest(this.path('statefulsets', desired.name), body));
+    const applied = response.type === 'done' ? (response.body as StatefulSet) : null;
+    return { outcome: toActionOutcome(response), applied };
   }
 
   async applyRolloutStep(step: RolloutStep, observation: ObservedState): Promise<ActionOutcome> {
-    switch (step.type) {
-      case 'mark':
-        return this.writeRestartTarget(observation, step.mark);
-      case 'unmark':
-        return this.writeRestartTarget(observation, null);
-      case 'deletePod': {
-        const problem =
-          (await this.recheckCluster(observation)) || (await this.recheckRestartTarget(observation));
-        if (problem !== '') return retry(problem);
-        const { id, uid, resourceVersion } = step;
-        return this.deleteIf('pods', id, { uid, resourceVersion });
-      }
-    }
+    if (step.type !== 'deletePod')
+      return this.writeRestartTarget(observation, step.type === 'select' ? step.target : null);
+    const problem =
+      (await this.recheckCluster(observation)) || (await this.recheckRestartTarget(observation));
+    if (problem !== '') return retry(problem);
+    const { id, uid, resourceVersion } = step;
+    return this.deleteIf('pods', id, { uid, resourceVersion });
   }
 
   async expandVolume({ claim, to }: VolumeExpansion): Promise<ActionOutcome> {
@@ -142,8 +131,7 @@ export class ClusterActions {
    * not lost: its pod is only waiting for a node with free capacity.
    */
   private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
-    const path = this.path('persistentvolumeclaims', claim);
-    const found = await this.send({ method: 'GET', path });
+    const found = await getObject(this.options, 'persistentvolumeclaims', claim);
     if (found.type !== 'done') return toActionOutcome(found);
     const { volumeName = '' } = (found.body as VolumeClaim).spec ?? {};
     if (volumeName === '') return null;
@@ -162,14 +150,9 @@ export class ClusterActions {
     return this.write(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } }));
   }
 
-  private async deleteIf(
-    resource: Resource,
-    name: string,
-    preconditions: { uid: string; resourceVersion?: string },
-  ): Promise<ActionOutcome> {
-    const path = this.path(resource, name);
+  private deleteIf(resource: Resource, name: string, preconditions: V1Preconditions): Promise<ActionOutcome> {
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
-    return this.write({ method: 'DELETE', path, body });
+    return this.write({ method: 'DELETE', path: this.path(resource, name), body });
   }
 
   private async recheckNodeDeleted(node: string): Promise<string> {
@@ -177,12 +160,9 @@ export class ClusterActions {
     return isNotFound(response, node) ? '' : `cannot confirm that node ${node} was deleted`;
   }
 
-  private async writeRestartTarget(
-    { statefulSet }: ObservedState,
-    mark: RestartTarget | null,
-  ): Promise<ActionOutcome> {
+  private writeRestartTarget({ statefulSet }: ObservedState, target: RestartTarget | null) {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
-    const annotations = { [restartAnnotation]: mark === null ? null : `${mark.pod}/${mark.uid}` };
+    const annotations = { [restartAnnotation]: target === null ? null : `${target.pod}/${target.uid}` };
     const path = this.path('statefulsets', name);
     return this.write(patchRequest(path, { metadata: { resourceVersion, annotations } }));
   }
@@ -192,8 +172,7 @@ export class ClusterActions {
    * valid, or '' if it still is.
    */
   private async recheckCluster({ cluster }: ObservedState): Promise<string> {
-    const { namespace, cluster: name } = this.options;
-    const response = await this.send({ method: 'GET', path: objectPath('kvorumclusters', namespace, name) });
+    const response = await getObject(this.options, 'kvorumclusters', this.options.cluster);
     if (response.type !== 'done') return describeApiFailure(response);
     const now = parseKvorumCluster(response.body as ApiObject, null);
     if (now.uid !== cluster.uid || now.deleted) return 'the KvorumCluster was recreated or is being deleted';
@@ -201,12 +180,12 @@ export class ClusterActions {
   }
 
   /**
-   * Checks that the StatefulSet annotation that names the pod to restart is unchanged. Returns '' if so, and
-   * otherwise the reason to abort.
+   * Rereads the workers' StatefulSet to check that the same pod is still selected for the restart. Returns ''
+   * if it is, and otherwise the reason not to delete the pod.
    */
   private async recheckRestartTarget({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};
-    const response = await this.send({ method: 'GET', path: this.path('statefulsets', name) });
+    const response = await getObject(this.options, 'statefulsets', name);
     if (response.type !== 'done') return describeApiFailure(response);
     const now = (response.body as StatefulSet).metadata?.annotations?.[restartAnnotation];
     const observed = statefulSet?.metadata?.annotations?.[restartAnnotation];
@@ -234,17 +213,9 @@ export class ClusterActions {
   }
 }
 
-function withVersion(body: object, resourceVersion: string): object {
-  const { metadata } = body as { metadata: object };
-  return { ...body, metadata: { ...metadata, resourceVersion } };
-}
-
-/** Maps a reply to an outcome. A 4xx status is permanent, except for 404, 408, 409 and 429. */
+/** Maps an API response to an outcome. A 4xx status is permanent, except for 404, 408, 409 and 429. */
 export function toActionOutcome(response: ApiResponse): ActionOutcome {
   if (response.type === 'done') return done;
-  const isTransient =
-    response.type === 'unanswered' ||
-    [404, 408, 409, 429].includes(response.status) ||
-    response.status >= 500;
-  return { type: isTransient ? 'later' : 'refused', reason: describeApiFailure(response) };
+  const isPermanent = isPermanentFailure(response) && !isRefused(response, 404);
+  return { type: isPermanent ? 'refused' : 'retry', reason: describeApiFailure(response) };
 }

@@ -3,27 +3,17 @@
  * administrator may rotate it at any time, so the Secret is reread every `rereadMs`.
  */
 import { ClusterKeyError, ClusterKeys, generateClusterKey } from '../../platform/stream/cluster-keys.js';
-import type { Timers } from '../ports.js';
 import type { Secret } from './api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
-  createRequest,
   type ApiResponse,
-  type ApiTransport,
-  type LogFunction,
+  type ClusterContext,
 } from './api/api-transport.js';
-import { collectionPath, objectPath } from './api/resource-paths.js';
 import { ownedMetadata, type KvorumCluster } from './objects/cluster-spec.js';
 import { clusterKeySecretField, objectNames } from './objects/object-names.js';
-
-export interface ClusterKeySecretOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  info: LogFunction;
-  warn: LogFunction;
-}
+import { getObject, saveObject } from './object-requests.js';
 
 const rereadMs = 10_000;
 
@@ -38,7 +28,7 @@ export class ClusterKeySecret {
   /** Why the Secret provides no usable key; '' if it does. */
   problem = '';
 
-  constructor(private readonly options: ClusterKeySecretOptions) {}
+  constructor(private readonly options: ClusterContext) {}
 
   /** Whether a key has been loaded, without which the operator cannot connect to workers. */
   get canConnect(): boolean {
@@ -50,20 +40,19 @@ export class ClusterKeySecret {
    * transient failure. After a result of true, either the keys are loaded or `problem` explains why not.
    */
   async read(cluster: KvorumCluster): Promise<boolean> {
-    const { transport, timers } = this.options;
+    const { timers } = this.options;
     if (timers.now() - this.readAt < rereadMs) return true;
     const name = objectNames(cluster.name).clusterKey;
-    const path = objectPath('secrets', cluster.namespace, name);
-    let response = await transport.request({ method: 'GET', path });
+    let response = await getObject(this.options, 'secrets', name);
     if (isNotFound(response, name)) response = await this.create(cluster, name);
     if (response.type === 'done') this.loadKeys(response.body as Secret, name);
     else if (isPermanentFailure(response))
       this.reportProblem(`Secret ${name}: ${describeApiFailure(response)}`);
     else {
       // A server error can last, for example while an admission webhook is down. Report it and retry.
-      if (this.keys.all.length === 0 && response.type === 'refused' && response.status >= 500)
+      if (!this.canConnect && response.type === 'refused' && response.status >= 500)
         this.reportProblem(`Secret ${name}: ${describeApiFailure(response)}`);
-      return this.keys.all.length > 0 || this.problem !== '';
+      return this.canConnect || this.problem !== '';
     }
     this.readAt = timers.now();
     return true;
@@ -78,7 +67,7 @@ export class ClusterKeySecret {
     const metadata = ownedMetadata(cluster, name);
     const data = { [clusterKeySecretField]: Buffer.from(this.text).toString('base64') };
     const body = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data };
-    return this.options.transport.request(createRequest(collectionPath('secrets', cluster.namespace), body));
+    return saveObject(this.options, 'secrets', body);
   }
 
   private loadKeys({ data }: Secret, name: string): void {

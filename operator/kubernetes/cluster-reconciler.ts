@@ -5,7 +5,6 @@
  */
 import { isTerminating } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
-import type { ApiContext, LogFunction } from './api/api-transport.js';
 import type { ServingCertificate } from './serving-certificate.js';
 import { PvcLabeler } from './pvc-labels.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
@@ -27,9 +26,9 @@ import { planStatus, sameStatus, plannedStatusFields } from './plans/plan-status
 import { expandingPvcs, oversizedVolumeWarnings } from './plans/plan-volume-expansion.js';
 import { reportStatefulSetApplied, reportRolloutStep } from './reconcile-events.js';
 import { errorFields } from './reconcile-loop.js';
+import type { ClusterContext } from './api/api-transport.js';
 
-export interface ClusterReconcilerOptions extends ApiContext {
-  cluster: string;
+export interface ClusterReconcilerOptions extends ClusterContext {
   defaultImage: string | null;
   clusterKey: ClusterKeySecret;
   certificate: ServingCertificate;
@@ -38,8 +37,6 @@ export interface ClusterReconcilerOptions extends ApiContext {
   host: ControllerHost;
   events: EventRecorder;
   stats: OperatorStats;
-  warn: LogFunction;
-  info: LogFunction;
 }
 
 interface Applied {
@@ -74,18 +71,15 @@ export class ClusterReconciler {
   private wasSuspended = false;
 
   constructor(private readonly options: ClusterReconcilerOptions) {
-    const { transport, namespace, cluster, host } = options;
-    this.deploymentId = new DeploymentIdResolver(transport, namespace, options.warn);
+    this.deploymentId = new DeploymentIdResolver(options);
     this.actions = new ClusterActions({
-      transport,
-      namespace,
-      cluster,
+      ...options,
       loadRing: (done) => {
         if (this.observed === null) done({ status: 'failed', reason: 'there is no KvorumCluster' });
-        else host.loadRing(this.observed, done);
+        else options.host.loadRing(this.observed, done);
       },
     });
-    this.pvcLabeler = new PvcLabeler({ ...options, actions: this.actions });
+    this.pvcLabeler = new PvcLabeler(options, this.actions);
   }
 
   start(): void {
@@ -196,11 +190,8 @@ export class ClusterReconciler {
     this.observed = cluster;
     events.setCluster(cluster);
     this.reportSuspension();
-    const plan = planCluster({
-      ...observation,
-      keyProblem: clusterKey.problem,
-      certificateProblem: certificate.problem,
-    });
+    const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
+    const plan = planCluster({ ...observation, ...problems });
     if (cluster.problems.length === 0 && clusterKey.canConnect) host.ensure(cluster, plan.expected);
     else host.setExpectedWorkers(plan.expected);
     const succeeded = await this.applyPlan(plan, observation);
@@ -227,17 +218,16 @@ export class ClusterReconciler {
   }
 
   private async applyPlan(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
-    for (const mark of plan.notReadyMarks) {
-      // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
-      this.checkOutcome(await this.actions.markNotReady(mark), 'status of pods');
-    }
+    // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
+    for (const update of plan.notReadyMarks)
+      this.checkOutcome(await this.actions.markNotReady(update), 'status of pods');
     for (const object of plan.supportingObjects) {
-      if (!this.isApplied(object, 0) && !this.checkOutcome(await this.applyObject(object), object.name))
-        return false;
+      if (this.isApplied(object, 0)) continue;
+      const outcome = await this.actions.apply(object);
+      if (outcome.type === 'done') this.recordApplied(object, 0);
+      if (!this.checkOutcome(outcome, object.name)) return false;
     }
-    if (plan.statefulSet !== null && !(await this.applyStatefulSet(plan.statefulSet, plan, observation))) {
-      return false;
-    }
+    if (!(await this.applyStatefulSet(plan, observation))) return false;
     for (const step of plan.rollout.steps) {
       if (!this.active) return false;
       const outcome = await this.actions.applyRolloutStep(step, observation);
@@ -270,17 +260,9 @@ export class ClusterReconciler {
     this.applied.set(key, { text: JSON.stringify(object.body), at: this.options.timers.now(), generation });
   }
 
-  private async applyObject(object: DesiredObject): Promise<ActionOutcome> {
-    const outcome = await this.actions.apply(object);
-    if (outcome.type === 'done') this.recordApplied(object, 0);
-    return outcome;
-  }
-
-  private async applyStatefulSet(
-    desired: DesiredObject,
-    plan: ClusterPlan,
-    observation: ObservedState,
-  ): Promise<boolean> {
+  private async applyStatefulSet(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+    const desired = plan.statefulSet;
+    if (desired === null) return true;
     const before = observation.statefulSet;
     if (before !== null && this.isApplied(desired, before.metadata?.generation ?? 0)) return true;
     const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, plan.scale);
@@ -301,7 +283,7 @@ export class ClusterReconciler {
       const { claim, from, to } = expansion;
       if (outcome.type === 'done') {
         this.options.events.emit('Normal', 'VolumeExpanding', `Expanding PVC ${claim} from ${from} to ${to}`);
-      } else if (outcome.type === 'later') succeeded = false;
+      } else if (outcome.type === 'retry') succeeded = false;
       else {
         if (rejection?.reason !== outcome.reason) {
           this.options.events.emit('Warning', 'VolumeExpansionFailed', `${claim}: ${outcome.reason}`);
@@ -336,7 +318,7 @@ export class ClusterReconciler {
     const effective = source.current();
     if (effective === null || effective.isSuspended || isTerminating(effective.object)) return;
     const observation = this.observe(deploymentId, effective);
-    const refusals = [
+    const rejections = [
       ...(source.recordProblem === '' ? [] : [source.recordProblem]),
       ...[...this.rejectedObjects].map(([subject, reason]) => `${subject}: ${reason}`),
       ...[...this.rejectedExpansions].map(
@@ -345,7 +327,7 @@ export class ClusterReconciler {
       ...oversizedVolumeWarnings(observation),
     ];
     const { view, scale, rollout } = plan;
-    const status = planStatus({ observation, view, scale, rollout, rejections: refusals });
+    const status = planStatus({ observation, view, scale, rollout, rejections });
     if (status === null || sameStatus(status, plannedStatusFields(observation.cluster.status))) return;
     const outcome = toActionOutcome(await source.writeStatus(effective.object, status));
     if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });

@@ -1,10 +1,10 @@
 /**
  * Provides the KvorumCluster to the rest of the active operator, and writes its status. If an outdated CRD
- * makes the API server drop (prune) spec fields, they are filled in from the spec record, a saved copy of the
- * last complete spec. See `objects/saved-spec.ts`.
+ * makes the API server prune (remove) spec fields, they are filled in from a saved copy of the last complete
+ * spec. See `objects/saved-spec.ts`.
  *
- * The spec record has its own ConfigMap. The ring's ConfigMap is unsuitable: it does not exist before the
- * workers do, and a second writer would cause conflicts during failover.
+ * The copy has its own ConfigMap. The ring configuration's ConfigMap is unsuitable: it does not exist before
+ * the workers do, and a second writer would cause conflicts during failover.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, uidOf, type ApiObject, type ConfigMap } from './api/api-objects.js';
@@ -12,28 +12,25 @@ import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
-  fieldManager,
   type ApiResponse,
-  type ApiContext,
+  type ClusterContext,
 } from './api/api-transport.js';
 import type { ListWatch } from './api/list-watch.js';
-import { collectionPath, objectPath } from './api/resource-paths.js';
 import { ownerReference } from './objects/cluster-spec.js';
-import { commonLabels, objectNames } from './objects/object-names.js';
+import { objectNames } from './objects/object-names.js';
 import {
   effectiveSpec,
   emptySavedSpec,
   hasSchemaMarker,
   parseSavedSpec,
-  type SavedClusterSpec,
   schemaMarker,
   updateSavedSpec,
+  type SavedClusterSpec,
 } from './objects/saved-spec.js';
-import { veleroExcludeLabels } from './objects/velero.js';
-import { patchStatus } from './patch-status.js';
+import { patchStatus, getObject, saveObject } from './object-requests.js';
+import { operatorLabels } from './objects/velero.js';
 
-export interface ClusterSourceOptions extends ApiContext {
-  cluster: string;
+export interface ClusterSourceOptions extends ClusterContext {
   /** The schema revision of the KvorumCluster CRD that this operator was built for. */
   revision: number;
   watch: ListWatch<ApiObject>;
@@ -64,7 +61,7 @@ export interface ClusterWithEffectiveSpec {
 }
 
 interface Stored {
-  resourceVersion: string | null;
+  resourceVersion?: string;
   record: SavedClusterSpec | null;
 }
 
@@ -82,8 +79,8 @@ export class ClusterSource {
    */
   recordProblem = '';
   /**
-   * Why the API server rejected the status field that is used to detect pruned spec fields; '' if it was
-   * accepted.
+   * The error with which the API server rejected the schema marker (the status field that reveals whether an
+   * outdated CRD removed spec fields); '' if it accepted the marker.
    */
   markerProblem = '';
   /** Why the saved copy of the spec cannot be read from its ConfigMap; '' if it can. */
@@ -128,20 +125,16 @@ export class ClusterSource {
    * result of the previous read stays in effect.
    */
   async refresh(): Promise<void> {
-    const { transport, timers, namespace, cluster, revision, watch } = this.options;
+    const { timers, cluster, revision, watch } = this.options;
     const cached = watch.get(cluster);
     if (cached === undefined || isTerminating(cached) || this.isFresh(cached)) return;
     // Read the record before the object, so that a conditional write of the record never stores an older
     // spec.
     const stored = await this.load();
     if (stored === null) return;
-    const path = objectPath('kvorumclusters', namespace, cluster);
-    const response = await transport.request({ method: 'GET', path });
+    const response = await getObject(this.options, 'kvorumclusters', cluster);
     if (response.type !== 'done') return;
-    if ('problem' in stored) {
-      this.useWithoutRecord(response.body as ApiObject, stored.problem);
-      return;
-    }
+    if ('problem' in stored) return this.useWithoutRecord(response.body as ApiObject, stored.problem);
     const object = await this.ensureMarker(response.body as ApiObject, stored);
     if (object === null) return;
     this.readProblem = '';
@@ -152,9 +145,9 @@ export class ClusterSource {
   }
 
   /**
-   * Patches the KvorumCluster's status, but only if the object is unchanged since it was read and the
-   * installed CRD is current. A write under an outdated CRD would permanently remove spec fields, and a write
-   * to a changed object could mark an already pruned spec as complete.
+   * Patches the status of the KvorumCluster. The API server rejects the patch in two cases. First, if the
+   * installed CRD is outdated: a write would then remove spec fields permanently. Second, if the object has
+   * changed since it was read: the write could then mark a spec as complete that has already lost fields.
    */
   writeStatus({ metadata }: ApiObject, status: object): Promise<ApiResponse> {
     const { cluster, revision } = this.options;
@@ -167,8 +160,9 @@ export class ClusterSource {
   }
 
   /**
-   * Uses the KvorumCluster as it is when the saved copy of its spec cannot be read, so that failover keeps
-   * working. No new copy is started, because the unreadable one may contain pruned fields.
+   * Makes `object` the current KvorumCluster although the saved copy of its spec is unreadable, so that
+   * failover keeps working. The saved copy is not replaced, because it may be the only source of fields that
+   * an outdated CRD removed.
    */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);
@@ -186,8 +180,9 @@ export class ClusterSource {
   }
 
   /**
-   * Saves the spec of `object`, and writes the status marker that detects later pruning if the CRD accepts
-   * it. Returns null after a transient failure.
+   * Saves a copy of the spec of `object`. Then writes the schema marker (the status field that reveals
+   * whether an outdated CRD removed spec fields) if it is missing. Returns the updated object, or null after
+   * a transient failure.
    */
   private async ensureMarker(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
     // Pruned fields must be stored first: once the marker is back, their absence looks intentional.
@@ -214,9 +209,9 @@ export class ClusterSource {
     const record = updateSavedSpec(previous, object, this.options.revision);
     if (isDeepStrictEqual(record, stored.record ?? emptySavedSpec)) this.recordProblem = '';
     else {
-      const response = await this.save(record, object, stored.resourceVersion);
+      const response = await this.save(record, object, stored);
       if (response.type === 'done') {
-        stored.resourceVersion = (response.body as ConfigMap).metadata?.resourceVersion ?? null;
+        stored.resourceVersion = (response.body as ConfigMap).metadata?.resourceVersion;
         stored.record = record;
         this.recordProblem = '';
       } else if (response.type === 'refused' && response.status !== 409) {
@@ -234,38 +229,25 @@ export class ClusterSource {
 
   /** Reads the saved copy of the spec from its ConfigMap. Returns null after a transient failure. */
   private async load(): Promise<Stored | { problem: string } | null> {
-    const { transport, namespace } = this.options;
-    const path = objectPath('configmaps', namespace, this.name);
-    const response = await transport.request({ method: 'GET', path });
-    if (isNotFound(response, this.name)) return { resourceVersion: null, record: null };
+    const response = await getObject(this.options, 'configmaps', this.name);
+    if (isNotFound(response, this.name)) return { record: null };
     if (isPermanentFailure(response))
       return { problem: `ConfigMap ${this.name} cannot be read: ${describeApiFailure(response)}` };
     if (response.type !== 'done') return null;
     const { metadata, data } = response.body as ConfigMap;
-    return {
-      resourceVersion: metadata?.resourceVersion ?? null,
-      record: parseSavedSpec(data?.[recordKey] ?? ''),
-    };
+    return { resourceVersion: metadata?.resourceVersion, record: parseSavedSpec(data?.[recordKey] ?? '') };
   }
 
   private save(
     record: SavedClusterSpec,
     owner: ApiObject,
-    resourceVersion: string | null,
+    { resourceVersion }: Stored,
   ): Promise<ApiResponse> {
-    const { transport, namespace, cluster } = this.options;
-    const { name } = this;
-    const isNew = resourceVersion === null;
-    const metadata = {
-      ...{ name, namespace, ...(isNew ? {} : { resourceVersion }) },
-      labels: { ...commonLabels(cluster, 'operator'), ...veleroExcludeLabels },
-      ownerReferences: [ownerReference({ name: cluster, uid: uidOf(owner) })],
-    };
-    return transport.request({
-      method: isNew ? 'POST' : 'PUT',
-      path: isNew ? collectionPath('configmaps', namespace) : objectPath('configmaps', namespace, name),
-      query: { fieldManager },
-      body: { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { [recordKey]: JSON.stringify(record) } },
-    });
+    const { namespace, cluster } = this.options;
+    const ownerReferences = [ownerReference({ name: cluster, uid: uidOf(owner) })];
+    const labels = operatorLabels(cluster);
+    const metadata = { name: this.name, namespace, resourceVersion, labels, ownerReferences };
+    const data = { [recordKey]: JSON.stringify(record) };
+    return saveObject(this.options, 'configmaps', { apiVersion: 'v1', kind: 'ConfigMap', metadata, data });
   }
 }

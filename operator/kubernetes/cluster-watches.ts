@@ -11,15 +11,13 @@ import {
   type StatefulSet,
   type VolumeClaim,
 } from './api/api-objects.js';
-import { describeApiFailure, type ApiContext, type LogFunction } from './api/api-transport.js';
+import { describeApiFailure, type ClusterContext } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { commonLabels, objectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
-import { collectionPath, nodesPath } from './api/resource-paths.js';
+import { collectionPath, nodesPath, type Resource } from './api/resource-paths.js';
 
-export interface ClusterWatchesOptions extends ApiContext {
-  cluster: string;
+export interface ClusterWatchesOptions extends ClusterContext {
   changed: () => void;
-  warn: LogFunction;
 }
 
 const zonePollMs = 60_000;
@@ -42,17 +40,16 @@ export class ClusterWatches {
   private stopped = true;
 
   constructor(private readonly options: ClusterWatchesOptions) {
-    const { namespace, cluster } = options;
+    const { cluster } = options;
     const named = (name: string) => ({ fieldSelector: `metadata.name=${name}` });
     const labelled = { labelSelector: formatLabelSelector(workerSelector(cluster)) };
-    const path = collectionPath;
-    this.clusters = this.watch(path('kvorumclusters', namespace), named(cluster));
-    this.statefulSets = this.watch(path('statefulsets', namespace), named(objectNames(cluster).workers));
-    this.pods = this.watch(path('pods', namespace), labelled);
-    this.claims = this.watch(path('persistentvolumeclaims', namespace), labelled);
+    this.clusters = this.watch('kvorumclusters', named(cluster));
+    this.statefulSets = this.watch('statefulsets', named(objectNames(cluster).workers));
+    this.pods = this.watch('pods', labelled);
+    this.claims = this.watch('persistentvolumeclaims', labelled);
     const servers = { labelSelector: formatLabelSelector(commonLabels(cluster, 'backups')) };
-    this.pvcServers = this.watch(path('statefulsets', namespace), servers);
-    this.accesses = this.watch(path('kvorumaccesses', namespace), {});
+    this.pvcServers = this.watch('statefulsets', servers);
+    this.accesses = this.watch('kvorumaccesses', {});
   }
 
   get synced(): boolean {
@@ -76,10 +73,11 @@ export class ClusterWatches {
     for (const watch of this.all) watch.stop();
   }
 
-  private watch<T extends ApiObject>(path: string, query: Record<string, string>): ListWatch<T> {
-    const { transport, timers, changed, warn } = this.options;
+  private watch<T extends ApiObject>(resource: Resource, query: Record<string, string>): ListWatch<T> {
+    const { namespace, warn } = this.options;
+    const path = collectionPath(resource, namespace);
     const failed = (reason: string) => warn('cannot list objects', { path, reason });
-    return new ListWatch<T>({ path, query, transport, timers, changed, failed });
+    return new ListWatch<T>({ ...this.options, path, query, failed });
   }
 
   /**
@@ -95,9 +93,8 @@ export class ClusterWatches {
       this.zones = new Map(nodes.map((node) => [nameOf(node), node.metadata?.labels?.[zoneLabel] ?? '']));
     } else if (!this.hasWarnedAboutNodes) {
       this.hasWarnedAboutNodes = true;
-      warn('cannot list nodes; treating each node as a separate zone', {
-        reason: describeApiFailure(response),
-      });
+      const reason = describeApiFailure(response);
+      warn('cannot list nodes; treating each node as a separate zone', { reason });
     }
     this.areZonesFetched = true;
     changed();

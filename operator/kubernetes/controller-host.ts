@@ -5,14 +5,9 @@
  */
 import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
-import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
-import type { BackupRunner } from '../backup/backup-runner.js';
 import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
-import type { KeyRestoreRunner } from '../backup/key-restore-runner.js';
 import { packageVersion } from '../../platform/metrics/process-collector.js';
-import type { ControllerView } from '../../core/control/status/controller-view.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
-import type { RingRecord } from '../../core/ring/ring-record.js';
 import { Controller, idleTickFactor, type ControllerLogEvent } from '../controller.js';
 import type {
   ControllerInbox,
@@ -25,9 +20,9 @@ import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { clusterIdOf, limitsOfCluster, ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
 import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
-import { commonLabels, objectNames, secureDefaultsAnnotations } from './objects/object-names.js';
+import { objectNames, secureDefaultsAnnotations } from './objects/object-names.js';
 import type { ObservedController } from './objects/observed-state.js';
-import { veleroExcludeLabels } from './objects/velero.js';
+import { operatorLabels } from './objects/velero.js';
 
 export interface ClosableWorkerConnections extends WorkerConnections {
   close(): void;
@@ -55,7 +50,7 @@ export interface ControllerHostOptions {
   ) => ClosableWorkerConnections;
   /** The cluster keys, which authenticate the controller's connections to workers. */
   keys: ClusterKeys;
-  onLogEvent: (onLogEvent: ControllerLogEvent) => void;
+  onLogEvent: (event: ControllerLogEvent) => void;
   stats: OperatorStats;
 }
 
@@ -109,7 +104,7 @@ export class ControllerHost {
   publishAccess(document: SerializedPolicy): void {
     if (this.access?.version === document.version && this.access.hash === document.hash) return;
     this.access = document;
-    this.running?.controller.accessChanged(document);
+    this.controller?.accessChanged(document);
   }
 
   /**
@@ -117,7 +112,7 @@ export class ControllerHost {
    * because they serve no clients.
    */
   reportedPolicies(): ReportedPolicyVersion[] {
-    const workers = this.running?.controller.controllerView().workers.all() ?? [];
+    const workers = this.controller?.controllerView().workers.all() ?? [];
     return workers
       .filter(({ expected, liveness }) => expected !== null && liveness !== 'dead')
       .map(({ id, access }) => ({ worker: id, access }));
@@ -139,7 +134,7 @@ export class ControllerHost {
   async finish(timeoutMs: number): Promise<void> {
     const { timers, limits } = this.options;
     const deadline = timers.now() + timeoutMs;
-    while (this.running?.controller.finish() === false && timers.now() < deadline) {
+    while (this.controller?.finish() === false && timers.now() < deadline) {
       await new Promise<void>((resolve) => timers.after(limits.tickIntervalMs, resolve));
     }
   }
@@ -147,7 +142,7 @@ export class ControllerHost {
   /** Resolves when the controller, if one is running, has written a final restore point or timed out. */
   async writeFinalRestorePoint(): Promise<void> {
     const { timers, onLogEvent } = this.options;
-    const log = this.running?.controller.log;
+    const log = this.controller?.log;
     if (log !== undefined)
       await writeFinalRestorePoint(log, timers, (message) => onLogEvent({ message, fields: {} }));
   }
@@ -165,26 +160,9 @@ export class ControllerHost {
     return { status, ring, isRingAbsent: isAbsent, settled, haltReason: halted };
   }
 
-  controllerView(): ControllerView | null {
-    return this.running?.controller.controllerView() ?? null;
-  }
-
-  /** Returns the `BackupRunner` of the running controller, or null if none is running. */
-  backups(): BackupRunner | null {
-    return this.running?.controller.backups ?? null;
-  }
-
-  /** Returns the `KeyRestoreRunner` of the running controller, or null if none is running. */
-  keyRestores(): KeyRestoreRunner | null {
-    return this.running?.controller.keyRestores ?? null;
-  }
-
-  status(): ClusterStatus | null {
-    return this.running?.controller.status() ?? null;
-  }
-
-  ring(): RingRecord | null {
-    return this.running?.controller.ring() ?? null;
+  /** The running controller; undefined if there is none. */
+  get controller(): Controller | undefined {
+    return this.running?.controller;
   }
 
   /** Loads the persisted ring configuration directly from the API server. */
@@ -196,11 +174,10 @@ export class ControllerHost {
     const { timers, createConnections, identity, onLogEvent, stats } = this.options;
     this.count += 1;
     const id = `${identity}-${this.count}`;
-    const clusterId = clusterIdOf(cluster);
     const connections = createConnections(id, cluster, limits, () => controller, this.options.keys);
     const controller: Controller = new Controller({
       id,
-      clusterId,
+      clusterId: clusterIdOf(cluster),
       deploymentId: cluster.deploymentId,
       limits,
       partitionCount: cluster.spec.partitions,
@@ -214,10 +191,7 @@ export class ControllerHost {
       stats,
       observe: onLogEvent,
       stop: (reason) =>
-        onLogEvent({
-          message: 'controller halted',
-          fields: { event: 'controller_halted', reason },
-        }),
+        onLogEvent({ message: 'controller halted', fields: { event: 'controller_halted', reason } }),
       wake: () => wait(limits.tickIntervalMs),
     });
 
@@ -245,13 +219,11 @@ export class ControllerHost {
   }
 
   private ringStore(cluster: KvorumCluster, limits: Limits): ConfigMapRingStore {
-    const { transport } = this.options;
-    const { ring } = objectNames(cluster.name);
     return new ConfigMapRingStore({
-      transport,
+      transport: this.options.transport,
       namespace: cluster.namespace,
-      name: ring,
-      labels: { ...commonLabels(cluster.name, 'operator'), ...veleroExcludeLabels },
+      name: objectNames(cluster.name).ring,
+      labels: operatorLabels(cluster.name),
       annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),
       // The controller's own timeout is shorter but grows after timeouts. This caps how long a request stays

@@ -2,22 +2,18 @@
  * Watches one CRD and reapplies it if it is replaced by an older revision. Both active and standby operators
  * do this. The operator also works without the RBAC permission to write, watch or read the CRD.
  */
-import type { Timers } from '../ports.js';
 import { isTerminating, nameOf, type ApiObject } from './api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
-  type ApiTransport,
-  type LogFunction,
+  type ClusterContext,
 } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { crdPath, crdCollectionPath } from './api/resource-paths.js';
 import { applyCrd, crdDropsSpecFields, crdRevision } from './custom-resource-definition.js';
 
-export interface CrdGuardOptions {
-  transport: ApiTransport;
-  timers: Timers;
+export interface CrdGuardOptions extends ClusterContext {
   /** The CRD that this operator was built for. */
   definition: ApiObject;
   /** If false, an outdated CRD is reported but never written. */
@@ -26,7 +22,6 @@ export interface CrdGuardOptions {
   checked: () => void;
   /** Called once each time the CRD is replaced by an older revision, with a message for users. */
   outdated: (message: string) => void;
-  warn: LogFunction;
 }
 
 /** The command that messages suggest for upgrading the CRDs manually. */
@@ -34,7 +29,7 @@ export const crdUpgradeCommand = 'kubectl apply --server-side --force-conflicts 
 
 /** Interval at which the CRD is polled in addition to being watched, in milliseconds. */
 const pollMs = 60_000;
-/** Interval of checks while the CRD is outdated, or is readable but cannot be watched. */
+/** Interval at which the CRD is polled, in milliseconds, while it is outdated or cannot be watched. */
 const retryMs = 2_000;
 /** Time allowed for all API server instances to load a reapplied CRD, in milliseconds. */
 const propagationMs = 2_000;
@@ -51,7 +46,7 @@ export class CrdGuard {
   private isOutdated = false;
   private isPruning = false;
   private usableAt = -Infinity;
-  /** Time at which the last request that determined the state of the CRD was sent. */
+  /** Monotonic time at which the last conclusive read of the CRD was sent to the API server. */
   private checkedAt = -Infinity;
   private requestedFor = -Infinity;
   private lastWarning = '';
@@ -68,11 +63,12 @@ export class CrdGuard {
   }
 
   /**
-   * Identifies the installed schema, for {@link ListWatch.isListedUnder}.
+   * Returns the `metadata.generation` of the installed CRD. Returns null if the CRD may have removed spec
+   * fields from the caller's objects. {@link ListWatch.isListedUnder} uses the result.
    *
-   * @param listedAt - When the caller received its objects. They can arrive before the watch event for a
-   * downgrade, so the CRD is read again unless it was read after that time.
-   * @returns The generation of the CRD, or null if objects may lack spec fields.
+   * @param listedAt - When the caller listed its objects. The list response can arrive before the watch event
+   *   of a CRD downgrade. If the CRD has not been read since then, this method starts a read and returns
+   *   null.
    */
   schemaVersion(listedAt: number): number | null {
     if (this.checkedAt < listedAt) {

@@ -26,8 +26,8 @@ export type CrdSet = Readonly<Record<CustomResource, ApiObject>>;
 export const revisionAnnotation = 'kvorum.dev/schema-revision';
 
 /**
- * The field manager name under which the operator applies CRDs. It is Helm's, because Helm 4 rejects a chart
- * whose CRD differs from one that another field manager wrote.
+ * The server-side apply field manager that the operator uses for CRDs. It uses Helm's name, because Helm 4
+ * refuses to install a chart whose CRD conflicts with fields that another manager owns.
  */
 const definitionManager = 'helm';
 
@@ -54,10 +54,11 @@ export function readCrds(file = bundledFile): CrdSet {
 }
 
 /**
- * Returns the schema revision of a CRD, or 0 if it has none.
+ * Returns the schema revision of a CRD, or 0 if it has none. The revision is recorded both in an annotation
+ * and in the schema's title, and the lower value counts.
  *
- * The title of the schema must confirm the annotation. Server-side apply under another field manager replaces
- * the schema but keeps the annotation, so the annotation alone can describe a schema that is gone.
+ * The annotation alone is unreliable: server-side apply by another field manager can replace the schema and
+ * leave the annotation in place.
  */
 export function crdRevision(definition: ApiObject): number {
   const { title } = schemaOf(definition);

@@ -3,11 +3,9 @@
  * the UID of the namespace. It is read once, before any other reconciliation, because it is part of the
  * workers' pod template and a different value would restart all of them.
  */
-import { describeApiFailure, isNotFound, type ApiTransport, type LogFunction } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, isRefused, type ClusterContext } from './api/api-transport.js';
 import { uidOf, type ApiObject } from './api/api-objects.js';
 import { namespacePath } from './api/resource-paths.js';
-
-const forbidden = 403;
 
 export class DeploymentIdResolver {
   /**
@@ -15,27 +13,20 @@ export class DeploymentIdResolver {
    */
   private deploymentId: string | null = null;
 
-  constructor(
-    private readonly transport: ApiTransport,
-    private readonly namespace: string,
-    private readonly warn: LogFunction,
-  ) {}
+  constructor(private readonly context: ClusterContext) {}
 
   async read(): Promise<string | null> {
     if (this.deploymentId !== null) return this.deploymentId;
-    const { transport, namespace } = this;
+    const { transport, namespace, warn } = this.context;
     const response = await transport.request({ method: 'GET', path: namespacePath(namespace) });
     if (response.type === 'done') {
       const uid = uidOf(response.body as ApiObject);
       if (uid !== '') this.deploymentId = uid;
-    } else if (
-      response.type === 'refused' &&
-      (response.status === forbidden || isNotFound(response, namespace))
-    ) {
+    } else if (isRefused(response, 403) || isNotFound(response, namespace)) {
       this.deploymentId = '';
       const advice =
         'a clone of this cluster could connect to its workers; upgrade the chart to grant the permission';
-      this.warn('cannot read the namespace', { reason: describeApiFailure(response), advice });
+      warn('cannot read the namespace', { reason: describeApiFailure(response), advice });
     }
     return this.deploymentId;
   }

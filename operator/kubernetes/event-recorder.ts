@@ -6,29 +6,31 @@
 import type { EventsV1Event } from '@kubernetes/client-node';
 import type { EventType, ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
-import type { Timers } from '../ports.js';
 import { itemsOf, type ApiList, type Json } from './api/api-objects.js';
-import { createRequest, type ApiTransport } from './api/api-transport.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { commonLabels, formatLabelSelector } from './objects/object-names.js';
-import { collectionPath, kvorumGroup, kvorumVersion } from './api/resource-paths.js';
+import { collectionPath, kvorumGroup, kvorumApiVersion } from './api/resource-paths.js';
+import type { ClusterContext } from './api/api-transport.js';
+import { saveObject } from './object-requests.js';
+import { formatMicroTime } from '../timestamps.js';
 
-export interface EventRecorderOptions {
-  transport: ApiTransport;
-  timers: Timers;
+export interface EventRecorderOptions extends ClusterContext {
   identity: string;
   onEvent: ClusterEventSink;
 }
 
 const maxQueued = 64;
-/** Maximum length of an Event's message, in characters. The Kubernetes Events API allows 1,024 bytes. */
+/**
+ * Length at which the message of a Kubernetes Event is truncated, in characters. It leaves a margin below the
+ * API's limit of 1,024 bytes.
+ */
 const maxNoteLength = 900;
 const maxInstanceLength = 128;
 const maxListed = 500;
 
 export class EventRecorder {
   private cluster: KvorumCluster | null = null;
-  private readonly queue: object[] = [];
+  private readonly queue: Json<EventsV1Event>[] = [];
   private sending = false;
   private count = 0;
 
@@ -53,20 +55,14 @@ export class EventRecorder {
         namespace,
         labels: commonLabels(name, 'operator'),
       },
-      eventTime: new Date(timers.wall()).toISOString().replace('Z', '000Z'),
+      eventTime: formatMicroTime(timers.wall()),
       type,
       reason,
       note: note.slice(0, maxNoteLength),
       action: reason,
       reportingController: `${kvorumGroup}/operator`,
       reportingInstance: identity.slice(0, maxInstanceLength),
-      regarding: {
-        apiVersion: `${kvorumGroup}/${kvorumVersion}`,
-        kind: 'KvorumCluster',
-        name,
-        namespace,
-        uid,
-      },
+      regarding: { apiVersion: kvorumApiVersion, kind: 'KvorumCluster', name, namespace, uid },
     });
     void this.send();
   }
@@ -75,13 +71,11 @@ export class EventRecorder {
    * Returns the events recorded by other operators of this cluster, which Kubernetes retains for an hour by
    * default. Returns an empty list if they cannot be read.
    */
-  async listPreviousEvents(namespace: string, cluster: string): Promise<StoredEvent[]> {
-    const { transport, identity } = this.options;
+  async listPreviousEvents(): Promise<StoredEvent[]> {
+    const { transport, namespace, cluster, identity } = this.options;
     const path = collectionPath('events', namespace);
-    const query = {
-      labelSelector: formatLabelSelector(commonLabels(cluster, 'operator')),
-      limit: String(maxListed),
-    };
+    const labelSelector = formatLabelSelector(commonLabels(cluster, 'operator'));
+    const query = { labelSelector, limit: String(maxListed) };
     const response = await transport.request({ method: 'GET', path, query });
     if (response.type !== 'done') return [];
     const events = itemsOf(response.body as ApiList) as Json<EventsV1Event>[];
@@ -97,11 +91,8 @@ export class EventRecorder {
     if (this.sending) return;
     this.sending = true;
     try {
-      for (let body = this.queue.shift(); body !== undefined; body = this.queue.shift()) {
-        const namespace = this.cluster?.namespace ?? '';
-        const path = collectionPath('events', namespace);
-        await this.options.transport.request(createRequest(path, body));
-      }
+      for (let body = this.queue.shift(); body !== undefined; body = this.queue.shift())
+        await saveObject(this.options, 'events', body);
     } finally {
       this.sending = false;
     }

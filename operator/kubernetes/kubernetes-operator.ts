@@ -15,7 +15,7 @@ import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
 import type { ProcessExitWatcher } from '../ports.js';
 import { AccessReconciler } from './access/access-reconciler.js';
-import type { ApiContext } from './api/api-transport.js';
+import type { ApiContext, ClusterContext, LogFunction } from './api/api-transport.js';
 import type { Resource } from './api/resource-paths.js';
 import { BackupReconciler } from './backups/backup-reconciler.js';
 import { TestRestoreReconciler } from './backups/test-restore-reconciler.js';
@@ -25,13 +25,17 @@ import { ClusterReconciler } from './cluster-reconciler.js';
 import { ClusterSource } from './cluster-source.js';
 import { ClusterWatches } from './cluster-watches.js';
 import { ControllerHost, type ControllerHostOptions } from './controller-host.js';
-import { customResources, crdRevision, type CrdSet } from './custom-resource-definition.js';
+import {
+  customResources,
+  crdRevision,
+  type CrdSet,
+  type CustomResource,
+} from './custom-resource-definition.js';
 import { CrdGuard } from './crd-guard.js';
 import { EventRecorder } from './event-recorder.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { LeaseElection } from './election/lease-election.js';
-import { commonLabels, objectNames } from './objects/object-names.js';
-import { veleroExcludeLabels } from './objects/velero.js';
+import { objectNames } from './objects/object-names.js';
 import { LeaseHolderMonitor } from './election/lease-holder-monitor.js';
 import {
   clusterIdOf,
@@ -40,6 +44,7 @@ import {
   type KvorumCluster,
 } from './objects/cluster-spec.js';
 import { RestoreReconciler } from './restores/restore-reconciler.js';
+import { operatorLabels } from './objects/velero.js';
 
 export interface OperatorLog {
   info(message: string, fields?: Record<string, unknown>): void;
@@ -86,73 +91,61 @@ export class KubernetesOperator {
   private readonly clusterKey: ClusterKeySecret;
   private readonly reconciler: ClusterReconciler;
   private readonly access: AccessReconciler;
-  private readonly backups: BackupReconciler;
-  private readonly restores: RestoreReconciler;
-  private readonly holder: LeaseHolderMonitor;
+  /** All reconcilers, in the order in which they are started. They run only while this operator is active. */
+  private readonly reconcilers: readonly { start(): void; stop(): void }[];
   private readonly election: LeaseElection;
   private following = '';
-  private readonly stats: OperatorStats;
 
   constructor(private readonly options: KubernetesOperatorOptions) {
-    const { transport, timers, namespace, cluster, identity, limits, createConnections, log } = options;
-    const stats = options.stats ?? new OperatorStats();
-    this.stats = stats;
-    const warn = (message: string, fields: Record<string, string>) => log.warn(message, fields);
-    const info = (message: string, fields: Record<string, string>) => log.info(message, fields);
-    const api = { transport, timers, namespace };
-    this.events = new EventRecorder({ transport, timers, identity, onEvent: options.emit });
-    const clusterEvents = new ClusterEvents(
-      timers,
-      {
-        counts: () => this.host.status()?.partitions ?? null,
-        shouldReportLoss: (worker) => this.shouldReportLoss(worker),
-      },
-      (type, reason, text) => this.events.emit(type, reason, text),
-    );
+    const { timers, log, stats = new OperatorStats() } = options;
+    const warn: LogFunction = (message, fields) => log.warn(message, fields);
+    const info: LogFunction = (message, fields) => log.info(message, fields);
+    const emit: ClusterEventSink = (type, reason, text) => this.events.emit(type, reason, text);
+    const context = { ...options, stats, warn, info, emit };
+    this.events = new EventRecorder({ ...context, onEvent: options.emit });
+    const counts = () => this.status()?.partitions ?? null;
+    const shouldReportLoss = (worker: string) => this.shouldReportLoss(worker);
+    const clusterEvents = new ClusterEvents(timers, { counts, shouldReportLoss }, emit);
     const onLogEvent = (event: ControllerLogEvent) => {
       log.info(event.message, event.fields);
       clusterEvents.handle(event);
       this.reconciler.changed();
     };
-    const clusterKey = new ClusterKeySecret({ transport, timers, info, warn });
-    this.clusterKey = clusterKey;
-    const { keys } = clusterKey;
-    const controllers = { limits, createConnections, keys, onLogEvent };
-    this.host = new ControllerHost({ transport, timers, identity, stats, ...controllers });
-    this.watches = new ClusterWatches({ ...api, cluster, warn, changed: () => this.changed() });
-    this.guards = this.createGuards();
-    this.source = this.createSource();
-    const { source, watches, host, events } = this;
-    const { defaultImage } = options;
-    const components = { source, watches, host, events, warn, info, stats };
-    this.reconciler = new ClusterReconciler({
-      ...{ ...api, cluster, defaultImage, clusterKey },
-      certificate: new ServingCertificate({ transport, timers, info, warn }),
-      ...components,
+    this.clusterKey = new ClusterKeySecret(context);
+    this.host = new ControllerHost({ ...context, keys: this.keys, onLogEvent });
+    this.watches = new ClusterWatches({ ...context, changed: () => this.changed() });
+    this.guards = new Map(customResources.map((resource) => [resource, this.createGuard(context, resource)]));
+    this.source = new ClusterSource({
+      ...context,
+      revision: crdRevision(options.definitions.kvorumclusters),
+      watch: this.watches.clusters,
+      refreshed: () => this.access.changed(),
     });
-    const { fetchPublic, watchProcess, port, leaseRetryMs: retryMs } = options;
-
+    const { source, watches, host, events, clusterKey } = this;
+    const components = { ...context, source, watches, host, events, clusterKey };
+    this.reconciler = new ClusterReconciler({ ...components, certificate: new ServingCertificate(context) });
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new AccessReconciler({
-      ...{ ...api, cluster, source, watches, host },
+      ...components,
       schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
-      ...{ fetchPublic, info, warn },
     });
-    const emit: ClusterEventSink = (type, reason, text) => events.emit(type, reason, text);
-    const shared = { ...api, cluster, warn, emit, schemaVersion };
-    this.backups = new BackupReconciler({
-      ...{ ...shared, backups: () => host.backups(), stats: stats.backups },
-      tests: new TestRestoreReconciler({ ...shared, stats: stats.backups, cluster: () => this.cluster() }),
+    const backups = new BackupReconciler({
+      ...context,
+      schemaVersion,
+      backups: () => host.controller?.backups ?? null,
+      stats: stats.backups,
+      tests: new TestRestoreReconciler({ ...context, stats: stats.backups, cluster: () => this.cluster() }),
       target: () => this.backupSource()?.target ?? null,
     });
-    this.restores = new RestoreReconciler({
-      ...shared,
-      restores: () => host.keyRestores(),
+    const restores = new RestoreReconciler({
+      ...context,
+      schemaVersion,
+      restores: () => host.controller?.keyRestores ?? null,
       source: () => this.backupSource(),
     });
-    this.holder = new LeaseHolderMonitor({ ...api, watchProcess, port, retryMs });
-    this.election = this.createElection();
+    this.reconcilers = [this.reconciler, this.access, backups, restores];
+    this.election = this.createElection(stats);
   }
 
   start(): void {
@@ -169,7 +162,7 @@ export class KubernetesOperator {
     try {
       await Promise.all([this.host.writeFinalRestorePoint(), this.host.finish(finishMs)]);
     } finally {
-      for (const reconciler of [this.backups, this.restores, this.reconciler, this.access]) reconciler.stop();
+      for (const reconciler of this.reconcilers) reconciler.stop();
       this.watches.stop();
       for (const guard of this.guards.values()) guard.stop();
       await this.election.stop();
@@ -192,12 +185,12 @@ export class KubernetesOperator {
 
   /** Returns the cluster status, or null if this operator is not running the controller. */
   status(): ClusterStatus | null {
-    return this.host.status();
+    return this.host.controller?.status() ?? null;
   }
 
   /** Returns the controller's state, or null if another operator is active or the cluster does not exist. */
   controllerView(): ControllerView | null {
-    return this.host.controllerView();
+    return this.host.controller?.controllerView() ?? null;
   }
 
   /** Returns the name of the active operator, or '' if it is unknown. */
@@ -206,7 +199,7 @@ export class KubernetesOperator {
   }
 
   ring(): RingRecord | null {
-    return this.host.ring();
+    return this.host.controller?.ring() ?? null;
   }
 
   /**
@@ -214,48 +207,38 @@ export class KubernetesOperator {
    * ring configuration, or for a worker that was drained and stores no replicas.
    */
   private shouldReportLoss(worker: string): boolean {
-    const ring = this.host.ring();
+    const ring = this.ring();
     if (ring === null) return false;
     return ring.members[worker]?.state !== 'draining' || replicaHostingWorkers(ring).has(worker);
   }
 
-  private createElection(): LeaseElection {
-    const { transport, timers, namespace, cluster, identity, log } = this.options;
+  private createElection(stats: OperatorStats): LeaseElection {
+    const { cluster, identity, log, emit, mergeEvents, leaseRetryMs: retryMs } = this.options;
+    const monitor = new LeaseHolderMonitor({ ...this.options, retryMs });
     return new LeaseElection({
-      transport,
-      timers,
-      namespace,
+      ...this.options,
       name: objectNames(cluster).lease,
-      labels: { ...commonLabels(cluster, 'operator'), ...veleroExcludeLabels },
+      labels: operatorLabels(cluster),
       owner: () => {
         const object = this.watches.clusters.get(cluster);
         return object === undefined ? null : ownerReference(parseKvorumCluster(object, null));
       },
-      identity,
-      hasExited: (holder) => this.holder.hasExited(holder),
-      watchHolder: (holder, ended) => this.holder.watch(holder, ended),
+      hasExited: (holder) => monitor.hasExited(holder),
+      watchHolder: (holder, ended) => monitor.watch(holder, ended),
       durationMs: this.options.leaseDurationMs,
-      retryMs: this.options.leaseRetryMs,
+      retryMs,
       acquired: () => {
         this.following = '';
-        this.stats.leaderChanges += 1;
+        stats.leaderChanges += 1;
         log.info('became the active operator', { identity });
-        this.options.emit('Normal', 'Active', `${identity} became the active operator`);
-        this.reconciler.start();
-        this.access.start();
-        this.backups.start();
-        this.restores.start();
-        const { mergeEvents } = this.options;
-        if (mergeEvents !== undefined)
-          void this.events.listPreviousEvents(namespace, cluster).then(mergeEvents);
+        emit('Normal', 'Active', `${identity} became the active operator`);
+        for (const reconciler of this.reconcilers) reconciler.start();
+        if (mergeEvents !== undefined) void this.events.listPreviousEvents().then(mergeEvents);
       },
       lost: (reason) => {
         log.warn('no longer the active operator', { reason });
-        this.options.emit('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
-        this.reconciler.stop();
-        this.access.stop();
-        this.backups.stop();
-        this.restores.stop();
+        emit('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
+        for (const reconciler of this.reconcilers) reconciler.stop();
       },
       following: (holder) => {
         this.following = holder;
@@ -284,32 +267,19 @@ export class KubernetesOperator {
     this.access.changed();
   }
 
-  private createSource(): ClusterSource {
-    const { transport, timers, namespace, cluster, definitions } = this.options;
-    return new ClusterSource({
-      ...{ transport, timers, namespace, cluster },
-      revision: crdRevision(definitions.kvorumclusters),
-      watch: this.watches.clusters,
-      refreshed: () => this.access.changed(),
-    });
-  }
-
-  private createGuards(): Map<Resource, CrdGuard> {
-    const { transport, timers, definitions, managesDefinitions: isManaged, log } = this.options;
-    const shared = {
-      ...{ transport, timers, isManaged },
+  private createGuard(context: ClusterContext, resource: CustomResource): CrdGuard {
+    return new CrdGuard({
+      ...context,
+      definition: this.options.definitions[resource],
+      isManaged: this.options.managesDefinitions,
       checked: () => {
         this.source.invalidate();
         this.changed();
       },
-      outdated: (message: string) => {
-        log.warn('outdated CRD', { reason: message });
+      outdated: (message) => {
+        context.warn('outdated CRD', { reason: message });
         this.events.emit('Warning', 'OutdatedCRD', message);
       },
-      warn: (message: string, fields: Record<string, string>) => log.warn(message, fields),
-    };
-    return new Map(
-      customResources.map((name) => [name, new CrdGuard({ ...shared, definition: definitions[name] })]),
-    );
+    });
   }
 }

@@ -3,15 +3,8 @@
  * release 0.2.0 keeps producing such PVCs, because its volume claim template is immutable. A failure is
  * logged once and does not block reconciliation.
  */
-import type { Timers } from '../ports.js';
 import type { ClusterActions } from './cluster-actions.js';
-import type { LogFunction } from './api/api-transport.js';
-
-export interface PvcLabelerOptions {
-  actions: Pick<ClusterActions, 'excludeFromVelero'>;
-  timers: Pick<Timers, 'now'>;
-  warn: LogFunction;
-}
+import type { ClusterContext } from './api/api-transport.js';
 
 const retryMs = 60_000;
 
@@ -19,13 +12,16 @@ export class PvcLabeler {
   private notBefore = -Infinity;
   private hasWarned = false;
 
-  constructor(private readonly options: PvcLabelerOptions) {}
+  constructor(
+    private readonly options: ClusterContext,
+    private readonly actions: ClusterActions,
+  ) {}
 
   async add(claims: readonly string[]): Promise<void> {
-    const { actions, timers, warn } = this.options;
+    const { timers, warn } = this.options;
     if (timers.now() < this.notBefore) return;
     for (const claim of claims) {
-      const { type, reason } = await actions.excludeFromVelero(claim);
+      const { type, reason } = await this.actions.excludeFromVelero(claim);
       if (type === 'done') continue;
       this.notBefore = timers.now() + retryMs;
       if (type === 'refused' && !this.hasWarned)

@@ -4,17 +4,16 @@
  * only once all watched kinds have been listed. It therefore never runs if a CRD or a permission is missing.
  */
 import type { ApiObject } from './api/api-objects.js';
-import type { ApiContext, LogFunction } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { collectionPath, type Resource } from './api/resource-paths.js';
+import type { ClusterContext } from './api/api-transport.js';
 
-export interface ReconcileLoopOptions extends ApiContext {
+export interface ReconcileLoopOptions extends ClusterContext {
   /**
-   * Returns the generation of the resource's installed CRD, or null if listed objects may lack fields, which
-   * pauses reconciliation. See `CrdGuard.schemaVersion`.
+   * Returns the `metadata.generation` of the resource's installed CRD. Returns null if an outdated CRD may
+   * have removed fields from objects that were listed at the time `listedAt`; reconciliation then pauses.
    */
   schemaVersion?: (resource: Resource, listedAt: number) => number | null;
-  warn: LogFunction;
 }
 
 const pauseMs = 2_000;
@@ -30,15 +29,13 @@ export class ReconcileLoop<Kind extends Resource> {
     kinds: readonly Kind[],
     private readonly reconcile: () => Promise<void>,
   ) {
-    this.watches = new Map(kinds.map((kind) => [kind, this.watch(kind)]));
-  }
-
-  private watch(resource: Kind): ListWatch<ApiObject> {
-    const { transport, timers, namespace, warn } = this.options;
-    const failed = (reason: string) =>
-      warn('cannot list objects, so they are not reconciled', { resource, reason });
-    const path = collectionPath(resource, namespace);
-    return new ListWatch({ path, transport, timers, changed: () => undefined, failed });
+    const watch = (resource: Kind) => {
+      const failed = (reason: string) =>
+        options.warn('cannot list objects, so they are not reconciled', { resource, reason });
+      const path = collectionPath(resource, options.namespace);
+      return new ListWatch({ ...options, path, changed: () => undefined, failed });
+    };
+    this.watches = new Map(kinds.map((kind) => [kind, watch(kind)]));
   }
 
   all(kind: Kind): ApiObject[] {

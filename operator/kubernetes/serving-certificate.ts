@@ -12,29 +12,20 @@ import {
   createCa,
   type CertificateWithKey,
 } from '../../platform/tls/built-in-ca.js';
-import type { Timers } from '../ports.js';
 import type { ConfigMap, Secret } from './api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
-  fieldManager,
   applyRequest,
   type ApiResponse,
-  type ApiTransport,
-  type LogFunction,
+  type ClusterContext,
 } from './api/api-transport.js';
-import { collectionPath, objectPath, type Resource } from './api/resource-paths.js';
+import { objectPath, type Resource } from './api/resource-paths.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
 import { clusterIdOf, ownedMetadata, type KvorumCluster } from './objects/cluster-spec.js';
 import { objectNames } from './objects/object-names.js';
-
-export interface ServingCertificateOptions {
-  transport: ApiTransport;
-  timers: Timers;
-  info: LogFunction;
-  warn: LogFunction;
-}
+import { getObject, saveObject } from './object-requests.js';
 
 const recheckMs = 10_000;
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
@@ -57,7 +48,7 @@ export class ServingCertificate {
   private checkedInputs = '';
   private loggedSerial = '';
 
-  constructor(private readonly options: ServingCertificateOptions) {}
+  constructor(private readonly options: ClusterContext) {}
 
   /**
    * Creates or renews the serving certificate as needed. Returns false after a transient failure. After a
@@ -72,9 +63,9 @@ export class ServingCertificate {
     try {
       // Issue a certificate even while clients use plaintext, so that enabling TLS later need not wait for
       // one.
-      this.logCertificate(
-        await (spec.issuer === null ? this.issueWithBuiltInCa(cluster) : this.issueWithCertManager(cluster)),
-      );
+      const issued =
+        spec.issuer === null ? this.issueWithBuiltInCa(cluster) : this.issueWithCertManager(cluster);
+      this.logCertificate(await issued);
       this.problem = '';
     } catch (error) {
       if (error instanceof TransientError) {
@@ -126,9 +117,9 @@ export class ServingCertificate {
     name: string,
     policy: { isValid(found: CertificateWithKey): boolean; create(): CertificateWithKey; ca?: string },
   ): Promise<CertificateWithKey> {
-    const stored = await this.read('secrets', cluster, name);
-    const text = (field: string) => Buffer.from(stored?.data[field] ?? '', 'base64').toString('utf8');
-    const found = { cert: text(fields.cert), key: text(fields.key) };
+    const stored = await this.read('secrets', name);
+
+    const found = { cert: secretField(stored, fields.cert), key: secretField(stored, fields.key) };
     if (policy.isValid(found)) return found;
     const created = policy.create();
     const ca = policy.ca === undefined ? {} : { [fields.ca]: policy.ca };
@@ -148,32 +139,27 @@ export class ServingCertificate {
     const request = applyRequest(objectPath('certificates', namespace, tls), certificateRequest(cluster));
     const response = await this.options.transport.request(request);
     requireSuccess(response, `Certificate ${tls}`);
-    const stored = await this.read('secrets', cluster, tls);
-    const text = (field: string) => Buffer.from(stored?.data[field] ?? '', 'base64').toString('utf8');
-    const cert = text(fields.cert);
+    const stored = await this.read('secrets', tls);
+
+    const cert = secretField(stored, fields.cert);
     if (cert === '') throw new PermanentError(`Waiting for cert-manager to issue Secret ${tls}`);
     if (!isCertificate(cert))
       throw new PermanentError(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
     // A publicly trusted issuer provides no CA certificate.
-    if (text(fields.ca) !== '') await this.publish(cluster, text(fields.ca));
+    if (secretField(stored, fields.ca) !== '') await this.publish(cluster, secretField(stored, fields.ca));
     return cert;
   }
 
   private async publish(cluster: KvorumCluster, ca: string): Promise<void> {
     const { ca: name } = objectNames(cluster.name);
-    const stored = await this.read('configmaps', cluster, name);
+    const stored = await this.read('configmaps', name);
     if (stored?.data[fields.ca] === ca) return;
     const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: ca } };
     await this.write('configmaps', cluster, name, stored, body);
   }
 
-  private async read(
-    resource: Resource,
-    { namespace }: KvorumCluster,
-    name: string,
-  ): Promise<StoredObject | null> {
-    const path = objectPath(resource, namespace, name);
-    const response = await this.options.transport.request({ method: 'GET', path });
+  private async read(resource: Resource, name: string): Promise<StoredObject | null> {
+    const response = await getObject(this.options, resource, name);
     if (isNotFound(response, name)) return null;
     const { data = {}, metadata } = requireSuccess(response, name) as Secret | ConfigMap;
     return { data: data as Data, resourceVersion: metadata?.resourceVersion ?? '' };
@@ -186,20 +172,13 @@ export class ServingCertificate {
     before: StoredObject | null,
     body: object,
   ): Promise<void> {
-    const { namespace } = cluster;
-    const metadata = {
-      ...ownedMetadata(cluster, name),
-      ...(before === null ? {} : { resourceVersion: before.resourceVersion }),
-    };
-    const isNew = before === null;
-    const response = await this.options.transport.request({
-      method: isNew ? 'POST' : 'PUT',
-      path: isNew ? collectionPath(resource, namespace) : objectPath(resource, namespace, name),
-      query: { fieldManager },
-      body: { ...body, metadata },
-    });
-    requireSuccess(response, name);
+    const metadata = { ...ownedMetadata(cluster, name), resourceVersion: before?.resourceVersion };
+    requireSuccess(await saveObject(this.options, resource, { ...body, metadata }), name);
   }
+}
+
+function secretField(secret: StoredObject | null, field: string): string {
+  return Buffer.from(secret?.data[field] ?? '', 'base64').toString('utf8');
 }
 
 function isCertificate(pem: string): boolean {

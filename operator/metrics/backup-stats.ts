@@ -46,8 +46,8 @@ export class BackupStats {
   }
 
   /**
-   * Records the test restore schedule. `sinceMs` is the last success or, if later, the schedule's creation
-   * time.
+   * Records the test restore schedule: its interval (`everyMs`), the time of the last successful test
+   * (`lastMs`), and the time from which the next interval counts (`sinceMs`).
    */
   setTestSchedule({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
     this.testEveryMs = everyMs;
@@ -76,9 +76,10 @@ export class BackupStats {
   }
 
   /**
-   * Records a completed backup.
+   * Records the result of a finished backup.
    *
-   * @param affectsHealth - False for a backup to another location than the configured target.
+   * @param affectsHealth - Whether the backup was written to the configured backup target. Other backups are
+   *   only counted, and do not change the reported backup health.
    */
   recordBackup({ phase, reason, markMs, bytes, endedAtMs }: BackupProgress, affectsHealth = true): void {
     if (phase === 'Completed') this.ended.success += 1;

@@ -34,6 +34,8 @@ interface ClusterSample {
   halted: boolean;
 }
 
+type Sampler = () => ClusterSample;
+
 /** How long a sample of the cluster state is cached, so that all series in one scrape are consistent. */
 const freshForMs = 1_000;
 /** Interval at which the repair rate is sampled, independently of scrapes. */
@@ -67,7 +69,7 @@ function takeSample({ controllerView, now }: ControllerMetricsSource): ClusterSa
   };
 }
 
-function registerCluster(metrics: Metrics, sample: () => ClusterSample): void {
+function registerCluster(metrics: Metrics, sample: Sampler): void {
   metrics.gauge(clusterMetrics.ringVersion, () => sample().status?.ringVersion ?? 0);
   metrics.gauge(clusterMetrics.epoch, () => sample().status?.epochCounter ?? 0);
   metrics.gauge(clusterMetrics.partitions, () => {
@@ -78,11 +80,8 @@ function registerCluster(metrics: Metrics, sample: () => ClusterSample): void {
       [{ state: 'without_quorum' }, counts?.withoutQuorum ?? 0],
     ];
   });
-  metrics.gauge(
-    clusterMetrics.lowReplicationFactor,
-    () => sample().status?.partitions.lowReplicationFactor ?? 0,
-  );
-  metrics.gauge(clusterMetrics.moving, () => sample().status?.partitions.moving ?? 0);
+  for (const name of ['lowReplicationFactor', 'moving'] as const)
+    metrics.gauge(clusterMetrics[name], () => sample().status?.partitions[name] ?? 0);
   metrics.gauge(clusterMetrics.workers, () => {
     const counts = new Map<string, number>();
     for (const { state } of sample().status?.workers ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);
@@ -91,31 +90,16 @@ function registerCluster(metrics: Metrics, sample: () => ClusterSample): void {
   metrics.gauge(clusterMetrics.heartbeatAge, () =>
     sample().heartbeatAges.map(([worker, seconds]) => [{ worker }, seconds] as const),
   );
-  const each = (of: (worker: WorkerStatus) => number) => () =>
-    sample().status?.workers.map((worker) => [{ worker: worker.id }, of(worker)] as const) ?? [];
-  metrics.gauge(
-    clusterMetrics.workerPrimaries,
-    each(({ primaries }) => primaries),
-  );
-  metrics.gauge(
-    clusterMetrics.workerReplicas,
-    each(({ replicas }) => replicas),
-  );
-  metrics.gauge(
-    clusterMetrics.workerDiskFull,
-    each(({ diskFull }) => (diskFull ? 1 : 0)),
-  );
+  const perWorker = (valueOf: (worker: WorkerStatus) => number) =>
+    sample().status?.workers.map((worker) => [{ worker: worker.id }, valueOf(worker)] as const) ?? [];
+  metrics.gauge(clusterMetrics.workerPrimaries, () => perWorker(({ primaries }) => primaries));
+  metrics.gauge(clusterMetrics.workerReplicas, () => perWorker(({ replicas }) => replicas));
+  metrics.gauge(clusterMetrics.workerDiskFull, () => perWorker(({ diskFull }) => (diskFull ? 1 : 0)));
 }
 
-function registerRepairs(
-  metrics: Metrics,
-  { stats, now }: ControllerMetricsSource,
-  sample: () => ClusterSample,
-): void {
-  metrics.gauge(clusterMetrics.corrupt, () => sample().repairs.corrupt);
-  metrics.gauge(clusterMetrics.missing, () => sample().repairs.missing);
-  metrics.gauge(clusterMetrics.misplaced, () => sample().repairs.misplaced);
-  metrics.gauge(clusterMetrics.joining, () => sample().repairs.joining);
+function registerRepairs(metrics: Metrics, { stats, now }: ControllerMetricsSource, sample: Sampler): void {
+  for (const name of ['corrupt', 'missing', 'misplaced', 'joining'] as const)
+    metrics.gauge(clusterMetrics[name], () => sample().repairs[name]);
   const estimate = new ProgressEstimate();
   const secondsLeft = () => {
     const { missing, misplaced } = sample().repairs;
@@ -148,10 +132,12 @@ function registerReconfigurations(metrics: Metrics, { control }: OperatorStats):
   metrics.total(controllerMetrics.lost, () => control.lost);
 }
 
+function byResult(counts: Record<string, number>) {
+  return Object.entries(counts).map(([result, count]) => [{ result }, count] as const);
+}
+
 function registerBackups(metrics: Metrics, { backups, log }: OperatorStats): void {
-  metrics.total(backupMetrics.ended, () =>
-    Object.entries(backups.ended).map(([result, count]) => [{ result }, count] as const),
-  );
+  metrics.total(backupMetrics.ended, () => byResult(backups.ended));
   metrics.gauge(backupMetrics.hasFailed, () => (backups.failure !== '' || backups.areLost ? 1 : 0));
   metrics.gauge(backupMetrics.lastSuccess, () => backups.lastSuccessAtMs / 1_000);
   metrics.gauge(backupMetrics.lastSuccessBytes, () => backups.lastSuccessBytes);
@@ -164,14 +150,8 @@ function registerBackups(metrics: Metrics, { backups, log }: OperatorStats): voi
   metrics.total(backupMetrics.logGaps, () => log.gaps);
 }
 
-function registerController(
-  metrics: Metrics,
-  source: ControllerMetricsSource,
-  sample: () => ClusterSample,
-): void {
+function registerController(metrics: Metrics, source: ControllerMetricsSource, sample: Sampler): void {
   const { stats } = source;
-  const byResult = (counts: Record<string, number>) =>
-    Object.entries(counts).map(([result, count]) => [{ result }, count] as const);
   metrics.total(controllerMetrics.ringWrites, () => byResult(stats.ringWrites));
   metrics.histogram(controllerMetrics.ringWrite, () => stats.ringWrite);
   metrics.gauge(controllerMetrics.leader, () => (source.isLeader() ? 1 : 0));

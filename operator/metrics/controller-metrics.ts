@@ -57,9 +57,7 @@ export const clusterMetrics = {
   workerDiskFull: gauge(
     'kvorum_cluster_worker_disk_full',
     '1 while the worker rejects new values because its disk is full; otherwise 0.',
-    {
-      worker: [],
-    },
+    { worker: [] },
   ),
   corrupt: gauge(
     'kvorum_cluster_corrupt_replicas',

@@ -8,11 +8,14 @@ export const rpoGraceMs = 15_000;
 
 export class LogArchiveStats {
   /**
-   * Time of the latest restore point written to the log archive; 0 if none is known. It can be restored only
-   * if a base backup exists.
+   * Time of the latest restore point in the log archive; 0 if none is known. Restoring it also requires a
+   * base backup (a full backup on which the archived log is replayed).
    */
   latestCutMs = 0;
-  /** Start of the current recovery window; 0 if the log has no known base backup. */
+  /**
+   * The earliest time to which point-in-time recovery is possible; 0 if no full backup is known on which the
+   * archived log can be replayed.
+   */
   fromMs = 0;
   /** The latest time that can be restored, from the log archive or from a full backup; 0 if none is known. */
   latestPointMs = 0;
@@ -51,9 +54,9 @@ export class LogArchiveStats {
   }
 
   /**
-   * Returns the age of the latest restorable point in milliseconds, or 0 if log archiving is disabled. If no
-   * such point is known, returns a lower bound, based on the latest archived point and on when archiving
-   * started.
+   * Returns the time since the latest point that can be restored, in milliseconds; 0 if log archiving is
+   * disabled. If no restorable point is known, measures from the start of archiving or from the latest
+   * archived restore point, whichever is earlier.
    */
   lagMs(wallMs: number): number {
     if (this.activeSinceMs === 0) return 0;

@@ -110,12 +110,8 @@ export class TcpWorkerConnections implements WorkerConnections {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       // The relaying worker did not decode the payload, so its own connection is not at fault.
-      this.options.logger.warn('cannot decode a worker report that another worker relayed', {
-        via,
-        worker,
-        reason: error.message,
-      });
-      return;
+      const fields = { via, worker, reason: error.message };
+      return this.options.logger.warn('cannot decode a worker report that another worker relayed', fields);
     }
     if (report.type !== 'relayed') this.inbox().workerReport(worker, report, via);
   }

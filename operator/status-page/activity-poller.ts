@@ -3,6 +3,7 @@
  * frequently while the page has viewers, and rarely otherwise. A worker's data is kept after it exits, until
  * it falls outside the displayed time range.
  */
+import { z } from 'zod';
 import {
   bucketCount,
   mergeLatencySlots,
@@ -18,8 +19,9 @@ import { fetchFromProcess } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
- * Fetches a worker's disk usage and its write statistics for each time interval from number `since` onward.
- * Rejects if there is no readable response.
+ * Fetches the disk usage and write latencies of the worker at `url`. Latencies are grouped into consecutively
+ * numbered time intervals, and `since` is the first interval to return. Rejects if the worker sends no
+ * readable response.
  */
 export type ActivityFetcher = (url: string, since: number) => Promise<unknown>;
 
@@ -32,10 +34,6 @@ export function createActivityFetcher(keys: ClusterKeys): ActivityFetcher {
 export interface PolledWorker {
   id: WorkerId;
   url: string;
-}
-
-interface BootActivity {
-  slots: Map<number, LatencySlotCounts>;
 }
 
 interface WorkerSample {
@@ -55,7 +53,7 @@ export class ActivityPoller {
    * Write statistics for each start (boot) of each worker. A worker's counts restart from zero when it
    * restarts.
    */
-  private readonly boots = new Map<string, BootActivity>();
+  private readonly boots = new Map<string, Map<number, LatencySlotCounts>>();
   private readonly samples = new Map<WorkerId, WorkerSample>();
   private isPolling = false;
 
@@ -85,7 +83,7 @@ export class ActivityPoller {
   /** Returns the write latencies per time interval, merged across all workers, oldest first. */
   slots(): LatencySlot[] {
     const bySlot = new Map<number, LatencySlotCounts[]>();
-    for (const { slots } of this.boots.values()) {
+    for (const slots of this.boots.values()) {
       for (const counts of slots.values()) {
         const known = bySlot.get(counts.slot);
         if (known === undefined) bySlot.set(counts.slot, [counts]);
@@ -112,10 +110,10 @@ export class ActivityPoller {
     const wall = this.clock.wall();
     const newest = timeSlotAt(wall);
     let writes = 0;
-    for (const [key, { slots }] of this.boots) {
+    for (const [key, slots] of this.boots) {
       if (!key.startsWith(`${worker} `)) continue;
       for (const slot of [newest - 1, newest]) {
-        for (const [, count] of slots.get(slot)?.counts ?? []) writes += count;
+        for (const [, bucketWrites] of slots.get(slot)?.counts ?? []) writes += bucketWrites;
       }
     }
     const seconds = (wall - (newest - 1) * slotMs) / 1_000;
@@ -128,9 +126,9 @@ export class ActivityPoller {
       const activity = parseActivity(await this.fetchActivity(url, since));
       if (activity === null) return;
       const key = `${id} ${activity.run}`;
-      const run = this.boots.get(key) ?? { slots: new Map<number, LatencySlotCounts>() };
-      if (this.boots.size < maxBoots) this.boots.set(key, run);
-      for (const counts of activity.slots) run.slots.set(counts.slot, counts);
+      const slots = this.boots.get(key) ?? new Map<number, LatencySlotCounts>();
+      if (this.boots.size < maxBoots) this.boots.set(key, slots);
+      for (const counts of activity.slots) slots.set(counts.slot, counts);
       const newestSlot = activity.slots.at(-1)?.slot ?? this.samples.get(id)?.newestSlot ?? 0;
       this.samples.set(id, { disk: activity.disk, at: this.clock.now(), newestSlot });
     } catch {
@@ -149,7 +147,7 @@ export class ActivityPoller {
 
   private prune(): void {
     const oldest = this.oldestSlot();
-    for (const [key, { slots }] of this.boots) {
+    for (const [key, slots] of this.boots) {
       for (const slot of slots.keys()) if (slot < oldest) slots.delete(slot);
       if (slots.size === 0) this.boots.delete(key);
     }
@@ -159,46 +157,22 @@ export class ActivityPoller {
   }
 }
 
-interface ParsedActivity {
-  run: string;
-  slots: LatencySlotCounts[];
-  disk: WorkerSample['disk'];
-}
+const count = z.int().min(0);
+const bucketCounts = z.array(z.tuple([count.lt(bucketCount), count])).max(bucketCount);
+const activitySchema = z.object({
+  bootId: z.unknown().optional(),
+  // Workers of release 0.2.0 send `run` instead of `bootId`.
+  run: z.unknown().optional(),
+  slotMs: z.literal(slotMs),
+  slots: z.array(z.object({ slot: count, failed: count, counts: bucketCounts })).max(slotsMax),
+  disk: z.object({ usedBytes: count, freeBytes: count }).nullable().catch(null),
+});
 
 /** Parses a `/v1/activity` response. Returns null if it does not have the format of this release. */
-export function parseActivity(value: unknown): ParsedActivity | null {
-  // Workers of release 0.2.0 send `run` instead of `bootId`.
-  const { run: legacyId, bootId: run = legacyId, slotMs: length, slots, disk } = fieldsOf(value);
-  if (typeof run !== 'string' || run.length > 128 || length !== slotMs) return null;
-  if (!Array.isArray(slots) || slots.length > slotsMax) return null;
-  const parsed = slots.map(parseSlot);
-  if (parsed.includes(null)) return null;
-  const { usedBytes: used, freeBytes: free } = fieldsOf(disk);
-  return {
-    run,
-    slots: parsed.filter((slot) => slot !== null).sort((a, b) => a.slot - b.slot),
-    disk: isCount(used) && isCount(free) ? { used, free } : null,
-  };
-}
-
-function parseSlot(value: unknown): LatencySlotCounts | null {
-  const { slot, failed, counts } = fieldsOf(value);
-  if (!isCount(slot) || !isCount(failed) || !Array.isArray(counts) || counts.length > bucketCount)
-    return null;
-  const pairs: LatencySlotCounts['counts'] = [];
-  for (const pair of counts as unknown[]) {
-    if (!Array.isArray(pair)) return null;
-    const [bucket, writes] = pair as unknown[];
-    if (!isCount(bucket) || bucket >= bucketCount || !isCount(writes)) return null;
-    pairs.push([bucket, writes]);
-  }
-  return { slot, failed, counts: pairs };
-}
-
-function fieldsOf(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+export function parseActivity(value: unknown) {
+  const { data } = activitySchema.safeParse(value);
+  const run = data?.bootId ?? data?.run;
+  if (data === undefined || typeof run !== 'string' || run.length > 128) return null;
+  const disk = data.disk && { used: data.disk.usedBytes, free: data.disk.freeBytes };
+  return { run, slots: data.slots.sort((a, b) => a.slot - b.slot), disk };
 }

@@ -103,8 +103,8 @@ export class SnapshotFeed {
   }
 
   /**
-   * Schedules the next status snapshot early, unless the status page has no viewers or snapshots are slow to
-   * build.
+   * Brings the next snapshot forward, so that viewers of the status page see an event promptly. Does nothing
+   * if there are no viewers, or if building a snapshot takes too long.
    */
   sendSoon(): void {
     const { timers } = this.options;
@@ -218,8 +218,8 @@ export class SnapshotFeed {
   }
 
   /**
-   * Returns the time since each worker's last heartbeat. These values change constantly, so they are
-   * refreshed only every `agesMs`.
+   * Returns the time since each worker's last heartbeat. To avoid sending a change with every snapshot, the
+   * previous values are reused for `agesMs`.
    */
   private agesOf({ ages }: ControlSnapshot, now: number): ClusterSnapshot['ages'] {
     const before = this.snapshot?.ages ?? [];

@@ -71,7 +71,7 @@ export class SseClients {
       this.send(viewer);
     });
     response.write(`retry: ${retryMs}\n\n`);
-    this.unwatch ??= this.options.feed.watch(() => this.sendAll());
+    this.unwatch ??= this.options.feed.watch(() => this.viewers.forEach((each) => this.send(each)));
     this.send(viewer);
     return true;
   }
@@ -81,10 +81,6 @@ export class SseClients {
     if (this.viewers.size > 0) return;
     this.unwatch?.();
     this.unwatch = null;
-  }
-
-  private sendAll(): void {
-    for (const viewer of this.viewers) this.send(viewer);
   }
 
   private send(viewer: Viewer): void {

@@ -19,16 +19,16 @@ import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { isTerminating, nameOf, uidOf, type ApiObject } from '../api/api-objects.js';
 import {
   describeApiFailure,
+  isRefused,
   type ApiResponse,
-  type ApiContext,
-  type LogFunction,
+  type ClusterContext,
 } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
 import type { ClusterSource, ClusterWithEffectiveSpec } from '../cluster-source.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { parseKvorumCluster } from '../objects/cluster-spec.js';
-import { patchStatus } from '../patch-status.js';
+import { patchStatus } from '../object-requests.js';
 import { sameStatus } from '../plans/plan-status.js';
 import {
   buildAccessStatus,
@@ -46,19 +46,18 @@ import {
 } from './compile-policy.js';
 import { IssuerKeyFetcher, type IssuerKeyFetcherOptions } from './issuer-keys.js';
 import { errorFields } from '../reconcile-loop.js';
+import { asObject } from '../objects/untrusted-fields.js';
 
-export interface AccessReconcilerOptions extends ApiContext, Pick<IssuerKeyFetcherOptions, 'fetchPublic'> {
-  cluster: string;
+export interface AccessReconcilerOptions extends ClusterContext {
+  fetchPublic: IssuerKeyFetcherOptions['fetchPublic'];
   source: Pick<ClusterSource, 'current' | 'writeStatus'>;
   watches: Pick<ClusterWatches, 'accesses'>;
   /**
-   * Returns the generation of the installed KvorumAccess CRD, or null if objects listed at `listedAt` may
-   * lack fields. See `CrdGuard.schemaVersion`.
+   * Returns the `metadata.generation` of the installed KvorumAccess CRD. Returns null if an outdated CRD may
+   * have removed fields from objects that were listed at the time `listedAt`.
    */
   schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'reportedPolicies'>;
-  info: LogFunction;
-  warn: LogFunction;
 }
 
 interface Version {
@@ -79,14 +78,13 @@ export class AccessReconciler {
   private readonly keys: IssuerKeyFetcher;
   private readonly versions = new PolicyVersionTracker();
   /**
-   * The latest access policy version that this operator wrote to the KvorumCluster status. The watch cache
-   * may still show an older one.
+   * The access policy version that this operator last wrote to the KvorumCluster status. It is kept because
+   * the watch cache may still show an older status.
    */
   private written: Version = { uid: '', version: 0, hash: '' };
 
   constructor(private readonly options: AccessReconcilerOptions) {
-    const { transport, timers, fetchPublic, warn } = options;
-    this.keys = new IssuerKeyFetcher({ transport, timers, fetchPublic, warn, changed: () => this.changed() });
+    this.keys = new IssuerKeyFetcher({ ...options, changed: () => this.changed() });
   }
 
   start(): void {
@@ -136,7 +134,8 @@ export class AccessReconciler {
   }
 
   /**
-   * Compiles and publishes the policy and updates the statuses. Returns false if it should be retried soon.
+   * Compiles the access policy, sends it to the workers, and updates the statuses of the KvorumCluster and
+   * KvorumAccess objects. Returns false if a step failed and should be retried soon.
    */
   private async publishPolicy(): Promise<boolean> {
     const { source, watches, cluster: name, host, schemaVersion } = this.options;
@@ -153,10 +152,8 @@ export class AccessReconciler {
     let known: TokenIssuer[] = [];
     if (mode !== 'disabled') {
       const before = statusOf(cluster);
-      const { issuers, problems, isKnown } = this.keys.get(
-        listOidcClaims(accessObjects.grants),
-        before.issuers ?? [],
-      );
+      const claims = listOidcClaims(accessObjects.grants);
+      const { issuers, problems, isKnown } = this.keys.get(claims, before.issuers ?? []);
       known = issuers;
       // An incomplete policy locks out authorized clients, so workers keep theirs. The exception is a switch
       // to `enforce`: it must not depend on a list request that keeps failing.
@@ -216,8 +213,8 @@ export class AccessReconciler {
   }
 
   /**
-   * Reports in the status that the KvorumAccess objects cannot be listed. Meanwhile, workers keep their
-   * current policy, and new workers reject all clients.
+   * Reports in the KvorumCluster status that listing the KvorumAccess objects fails. Until a list request
+   * succeeds, running workers keep their access policy, and newly started workers reject all clients.
    */
   private async reportListFailure(cluster: ClusterWithEffectiveSpec): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
@@ -255,7 +252,7 @@ export class AccessReconciler {
       const enforced = countEnforcingWorkers(host.reportedPolicies(), this.versions.of(object, version));
       const problem = rejected.get(nameOf(object)) ?? '';
       const status = buildAccessStatus(object, { mode, problem, enforced, wallMs: timers.wall() });
-      if (sameStatus(status, (object as { status?: unknown }).status)) continue;
+      if (sameStatus(status, asObject(object).status)) continue;
       if (!this.isStillActive()) return false;
       const response = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
       isDone = this.isWritten(response, 'kvorumaccesses', nameOf(object)) && isDone;
@@ -263,28 +260,27 @@ export class AccessReconciler {
     return isDone;
   }
 
-  /** Patches `status.access`. Succeeds without writing while status writes are suspended. */
-  private async writeAccess(
-    { object, isSuspended }: ClusterWithEffectiveSpec,
-    access: object,
-  ): Promise<boolean> {
+  /**
+   * Patches `status.access` of the KvorumCluster, and returns whether that succeeded. If status writes are
+   * suspended, for example because the CRD is outdated, writes nothing and returns true.
+   */
+  private async writeAccess(cluster: ClusterWithEffectiveSpec, access: object): Promise<boolean> {
+    const { object, isSuspended } = cluster;
     if (isSuspended) return true;
     const response = await this.options.source.writeStatus(object, { access });
     return this.isWritten(response, 'kvorumclusters', nameOf(object));
   }
 
   private isWritten(response: ApiResponse, resource: Resource, name: string): boolean {
-    const isStale = response.type === 'refused' && (response.status === 409 || response.status === 404);
-    if (response.type !== 'done' && !isStale)
-      this.options.warn('cannot write the access policy status', {
-        resource,
-        name,
-        reason: describeApiFailure(response),
-      });
-    return response.type === 'done';
+    if (response.type === 'done') return true;
+    const reason = describeApiFailure(response);
+    // A 404 or 409 only means that the watch cache is stale.
+    if (!isRefused(response, 404, 409))
+      this.options.warn('cannot write the access policy status', { resource, name, reason });
+    return false;
   }
 }
 
 function statusOf({ object }: ClusterWithEffectiveSpec): Partial<ClusterAccessStatus> {
-  return parseAccessStatus((object as { status?: unknown }).status) ?? {};
+  return parseAccessStatus(asObject(object).status) ?? {};
 }

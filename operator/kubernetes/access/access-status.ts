@@ -3,13 +3,13 @@ import { epochsMax } from '../../../core/ring/epoch-bounds.js';
 import { parseIssuers } from '../../../platform/access/compiled-policy.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
-import { nameOf, uidOf, type ApiObject, type Condition } from '../api/api-objects.js';
+import { nameOf, uidOf, buildCondition, type ApiObject, type Condition } from '../api/api-objects.js';
 import type { ReportedPolicyVersion } from '../controller-host.js';
-import { asObject, isJsonObject, asArray } from '../objects/untrusted-fields.js';
+import { isJsonObject } from '../../../platform/access/field-validation.js';
+import { asObject, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
 import { clusterAccessStatus } from '../schemas/cluster.js';
 import { parseFields } from '../schemas/parse-fields.js';
-import { formatTime } from '../../timestamps.js';
 
 /** The status of a KvorumAccess. */
 export interface AccessStatus {
@@ -60,14 +60,18 @@ export function countEnforcingWorkers(
   return { text: `${count}/${reported.length}`, isComplete: count === reported.length && count > 0 };
 }
 
-/** Tracks the first policy version that contains the current generation of each KvorumAccess. */
+/**
+ * Records, for each KvorumAccess object, the access policy version that first included its current
+ * `metadata.generation`. Workers with at least that version enforce the object.
+ */
 export class PolicyVersionTracker {
   private readonly known = new Map<string, { generation: number; version: number }>();
 
   /**
-   * Returns the first policy version that contains this generation of `object`.
+   * Returns the access policy version that first included the current `metadata.generation` of `object`.
    *
-   * @param version - The version of the policy that was just compiled from the objects.
+   * @param version - The version of the policy that was just compiled. It is recorded if the generation is
+   *   new.
    */
   of(object: ApiObject, version: number): number {
     const generation = object.metadata?.generation ?? 0;
@@ -94,38 +98,20 @@ export interface AccessStatusInput {
 /** Builds the status of a KvorumAccess, preserving `lastTransitionTime` if its readiness is unchanged. */
 export function buildAccessStatus(object: ApiObject, input: AccessStatusInput): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
-  const { status, reason, message } = readyCondition(nameOf(object), input);
-  const { conditions = [] } = parseFields(accessObjectStatus, asObject(object).status).fields;
-  const before = conditions.find(({ type }) => type === 'Ready');
-  const now = formatTime(input.wallMs);
-  const lastTransitionTime = before?.status === status ? before.lastTransitionTime : now;
-  return {
-    observedGeneration,
-    enforcedBy: input.problem === '' ? input.enforced.text : '',
-    conditions: [{ type: 'Ready', status, reason, message, observedGeneration, lastTransitionTime }],
-  };
+  const ready = { type: 'Ready', ...describeReadiness(nameOf(object), input), observedGeneration };
+  const { conditions } = parseFields(accessObjectStatus, asObject(object).status).fields;
+  const enforcedBy = input.problem === '' ? input.enforced.text : '';
+  return { observedGeneration, enforcedBy, conditions: [buildCondition(ready, conditions, input.wallMs)] };
 }
 
-function readyCondition(name: string, { mode, problem, enforced }: AccessStatusInput) {
+function describeReadiness(name: string, { mode, problem, enforced }: AccessStatusInput) {
+  const ready = (reason: string, message: string) => ({ status: 'True', reason, message });
+  const notReady = (reason: string, message: string) => ({ status: 'False', reason, message });
+  const notEnforced = `Not enforced: spec.clients.auth of the KvorumCluster is ${mode}`;
   if (problem !== '')
-    return {
-      status: 'False',
-      reason: 'InvalidSpec',
-      message: `The object is invalid and grants no permissions: ${problem}`,
-    };
-  if (mode === 'disabled') {
-    const message =
-      'Not enforced: spec.clients.auth of the KvorumCluster is disabled, so all requests are allowed';
-    return { status: 'True', reason: 'AuthDisabled', message };
-  }
-  if (!enforced.isComplete)
-    return {
-      status: 'False',
-      reason: 'Propagating',
-      message: `${enforced.text} workers have loaded ${name}`,
-    };
-  if (mode === 'enforce') return { status: 'True', reason: 'Enforced', message: 'Enforced by all workers' };
-  const message =
-    'Not enforced: spec.clients.auth of the KvorumCluster is permissive, so denials are only logged';
-  return { status: 'True', reason: 'PermissiveMode', message };
+    return notReady('InvalidSpec', `The object is invalid and grants no permissions: ${problem}`);
+  if (mode === 'disabled') return ready('AuthDisabled', `${notEnforced}, so all requests are allowed`);
+  if (!enforced.isComplete) return notReady('Propagating', `${enforced.text} workers have loaded ${name}`);
+  if (mode === 'enforce') return ready('Enforced', 'Enforced by all workers');
+  return ready('PermissiveMode', `${notEnforced}, so denials are only logged`);
 }

@@ -13,11 +13,12 @@ import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import { isTerminating, nameOf, type ApiObject } from '../api/api-objects.js';
 import type { ClientSecurityModes } from '../objects/cluster-spec.js';
+import { asObject } from '../objects/untrusted-fields.js';
 
 const maxRejectedNames = 3;
 /**
- * Bytes of the access policy's size limit that are reserved for the message that lists rejected resources.
- * Each resource name in it has at most 253 bytes.
+ * Bytes reserved within the access policy's size limit for the message that names rejected KvorumAccess
+ * objects. The message has at most `maxRejectedNames` names of up to 253 bytes.
  */
 const maxRejectedBytes = 1_024;
 
@@ -29,8 +30,7 @@ export interface ParsedAccessObjects {
 
 /** Whether `object` belongs to `cluster` and is not being deleted. A namespace may have several clusters. */
 export function belongsToCluster(cluster: string, object: ApiObject): boolean {
-  const { spec } = object as { spec?: { cluster?: unknown } };
-  return spec?.cluster === cluster && !isTerminating(object);
+  return asObject(asObject(object).spec).cluster === cluster && !isTerminating(object);
 }
 
 /** Parses KvorumAccess objects into grants, and collects the errors of invalid ones. */
@@ -38,7 +38,7 @@ export function parseAccessObjects(objects: readonly ApiObject[]): ParsedAccessO
   const parsed: ParsedAccessObjects = { grants: [], rejected: new Map() };
   for (const object of objects) {
     try {
-      parsed.grants.push(parseGrantSpec(nameOf(object), (object as { spec?: unknown }).spec));
+      parsed.grants.push(parseGrantSpec(nameOf(object), asObject(object).spec));
     } catch (error) {
       if (!(error instanceof AccessDocumentError)) throw error;
       parsed.rejected.set(nameOf(object), error.message);
@@ -74,14 +74,8 @@ export function compileAccessPolicy(
     rejected.set(grant.name, 'the access policy of the cluster would exceed its size limit of 1 MiB');
     return false;
   });
-  return serializePolicy({
-    mode,
-    audit,
-    grants: included,
-    issuers,
-    tls,
-    rejected: describeRejected(rejected),
-  });
+  const rejection = describeRejected(rejected);
+  return serializePolicy({ mode, audit, grants: included, issuers, tls, rejected: rejection });
 }
 
 function describeRejected(rejected: ParsedAccessObjects['rejected']): string | undefined {

@@ -3,13 +3,13 @@
  * the keys of each OpenID Connect issuer that a KvorumAccess references. Keys are refreshed periodically in
  * the background, so that a slow issuer never delays a revocation.
  */
-import { isJsonObject } from '../../../platform/access/field-validation.js';
 import { parsePublicKeys } from '../../../platform/access/public-keys.js';
 import type { PublicKey, TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { defaultAudience } from '../../../platform/access/access-schema.js';
 import type { OidcClaim } from '../../../platform/access/subject.js';
 import type { Timers } from '../../ports.js';
 import { describeApiFailure, type ApiTransport, type LogFunction } from '../api/api-transport.js';
+import { asObject } from '../objects/untrusted-fields.js';
 
 export interface IssuerKeyFetcherOptions {
   transport: ApiTransport;
@@ -45,8 +45,6 @@ const keyPath = '/openid/v1/jwks';
  */
 const anyJson = 'application/json, */*';
 
-class IssuerError extends Error {}
-
 export class IssuerKeyFetcher {
   private readonly sources = new Map<string, CacheEntry>();
 
@@ -61,10 +59,10 @@ export class IssuerKeyFetcher {
   }
 
   /**
-   * Returns the cached keys, and starts fetching those that are missing or stale.
+   * Returns the cached signing keys of the token issuers, and starts fetching keys that are missing or stale.
    *
-   * @param before - The issuers that a previous operator published. Their keys are used until they are
-   *   fetched again, so that an issuer outage during operator startup does not lock out clients.
+   * @param before - The issuers and keys in the KvorumCluster status. They are used until the first fetch
+   *   succeeds, so that an issuer outage during operator startup does not lock out clients.
    */
   get(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): IssuerKeySets {
     const names = new Set(['', ...claims.map(({ issuer }) => issuer)]);
@@ -85,10 +83,8 @@ export class IssuerKeyFetcher {
   }
 
   private source(name: string, before: readonly TokenIssuer[]): CacheEntry {
-    const source = this.sources.get(name) ?? {
-      ...{ readAt: -Infinity, isReading: false, problem: '' },
-      found: findPublishedKeys(name, before),
-    };
+    const unread = { readAt: -Infinity, isReading: false, problem: '' };
+    const source = this.sources.get(name) ?? { ...unread, found: findPublishedKeys(name, before) };
     this.sources.set(name, source);
     const pauseMs = source.found === null || source.problem !== '' ? retryMs : rereadMs;
     if (!source.isReading && this.options.timers.now() - source.readAt >= pauseMs)
@@ -106,7 +102,7 @@ export class IssuerKeyFetcher {
     const before = JSON.stringify(source);
     try {
       source.found = name === '' ? await this.fetchApiServerKeys() : await this.fetchIssuerKeys(name);
-      if (source.found?.keys.length === 0) throw new IssuerError('the issuer publishes no public keys');
+      if (source.found?.keys.length === 0) throw new Error('the issuer publishes no public keys');
       source.problem = '';
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -122,7 +118,7 @@ export class IssuerKeyFetcher {
 
   private async fetchApiServerKeys(): Promise<CacheEntry['found']> {
     const { issuer } = (await this.getFromApiServer(discovery)) as { issuer?: unknown };
-    if (typeof issuer !== 'string') throw new IssuerError(`${discovery}: the issuer is not a string`);
+    if (typeof issuer !== 'string') throw new Error(`${discovery}: the issuer is not a string`);
     return { issuer, keys: parseKeySet(await this.getFromApiServer(keyPath)) };
   }
 
@@ -130,20 +126,16 @@ export class IssuerKeyFetcher {
     const response = await this.options.transport.request({ method: 'GET', path, accept: anyJson });
     if (response.type === 'done' && typeof response.body === 'object' && response.body !== null)
       return response.body;
-    throw new IssuerError(
-      `${path}: ${response.type === 'done' ? 'the response is not JSON' : describeApiFailure(response)}`,
-    );
+    const reason = response.type === 'done' ? 'the response is not JSON' : describeApiFailure(response);
+    throw new Error(`${path}: ${reason}`);
   }
 
   private async fetchIssuerKeys(name: string): Promise<CacheEntry['found']> {
     const { fetchPublic } = this.options;
-    const found = (await fetchPublic(`${name.replace(/\/$/, '')}${discovery}`)) as Record<
-      string,
-      unknown
-    > | null;
-    const address = found?.jwks_uri;
-    if (found?.issuer !== name || typeof address !== 'string' || !address.startsWith('https://'))
-      throw new IssuerError('the response is not the OpenID configuration of this issuer');
+    const configuration = await fetchPublic(`${name.replace(/\/$/, '')}${discovery}`);
+    const { issuer, jwks_uri: address } = asObject(configuration);
+    if (issuer !== name || typeof address !== 'string' || !address.startsWith('https://'))
+      throw new Error('the response is not the OpenID configuration of this issuer');
     return { issuer: name, keys: parseKeySet(await fetchPublic(address)) };
   }
 }
@@ -157,6 +149,7 @@ function findPublishedKeys(name: string, before: readonly TokenIssuer[]): CacheE
 }
 
 function parseKeySet(keySet: unknown): PublicKey[] {
-  if (isJsonObject(keySet) && Array.isArray(keySet.keys)) return parsePublicKeys(keySet.keys);
-  throw new IssuerError('the response is not a JSON Web Key Set');
+  const { keys } = asObject(keySet);
+  if (Array.isArray(keys)) return parsePublicKeys(keys);
+  throw new Error('the response is not a JSON Web Key Set');
 }

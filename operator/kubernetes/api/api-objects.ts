@@ -1,20 +1,6 @@
 /** Types for the JSON form of Kubernetes objects, derived from the client library's types, and accessors. */
-import type {
-  KubernetesObject,
-  V1Condition,
-  V1ConfigMap,
-  V1ContainerStatus,
-  V1Lease,
-  V1NodeSelectorTerm,
-  V1ObjectMeta,
-  V1OwnerReference,
-  V1PersistentVolume,
-  V1PersistentVolumeClaim,
-  V1Pod,
-  V1PodSpec,
-  V1Secret,
-  V1StatefulSet,
-} from '@kubernetes/client-node';
+import type * as k8s from '@kubernetes/client-node';
+import { formatTime, parseTime } from '../../timestamps.js';
 
 /** The JSON form of `T`: dates are strings, and every field is optional so that callers must check for it. */
 export type Json<T> = T extends Date
@@ -25,20 +11,23 @@ export type Json<T> = T extends Date
       ? { [Field in keyof T]?: Json<T[Field]> }
       : T;
 
-export type Metadata = Json<V1ObjectMeta>;
-export type ApiObject = Json<KubernetesObject>;
-export type Condition = Json<V1Condition>;
-export type ConfigMap = Json<V1ConfigMap>;
-export type ContainerStatus = Json<V1ContainerStatus>;
-export type Lease = Json<V1Lease>;
-export type NodeSelectorTerm = Json<V1NodeSelectorTerm>;
-export type OwnerReference = Pick<V1OwnerReference, 'apiVersion' | 'kind' | 'name' | 'uid' | 'controller'>;
-export type Pod = Json<V1Pod>;
-export type PodSpec = Json<V1PodSpec>;
-export type Secret = Json<V1Secret>;
-export type StatefulSet = Json<V1StatefulSet>;
-export type Volume = Json<V1PersistentVolume>;
-export type VolumeClaim = Json<V1PersistentVolumeClaim>;
+export type Metadata = Json<k8s.V1ObjectMeta>;
+export type ApiObject = Json<k8s.KubernetesObject>;
+export type Condition = Json<k8s.V1Condition>;
+export type ConfigMap = Json<k8s.V1ConfigMap>;
+export type ContainerStatus = Json<k8s.V1ContainerStatus>;
+export type Lease = Json<k8s.V1Lease>;
+export type NodeSelectorTerm = Json<k8s.V1NodeSelectorTerm>;
+export type OwnerReference = Pick<
+  k8s.V1OwnerReference,
+  'apiVersion' | 'kind' | 'name' | 'uid' | 'controller'
+>;
+export type Pod = Json<k8s.V1Pod>;
+export type PodSpec = Json<k8s.V1PodSpec>;
+export type Secret = Json<k8s.V1Secret>;
+export type StatefulSet = Json<k8s.V1StatefulSet>;
+export type Volume = Json<k8s.V1PersistentVolume>;
+export type VolumeClaim = Json<k8s.V1PersistentVolumeClaim>;
 
 export interface ApiList {
   metadata?: { resourceVersion?: string };
@@ -62,11 +51,43 @@ export function isTerminating(object: ApiObject): boolean {
   return object.metadata?.deletionTimestamp !== undefined;
 }
 
-/** Returns the pod's `Ready` condition, if it has one. */
-export function readyCondition(pod: Pod): Condition | undefined {
-  return pod.status?.conditions?.find(({ type }) => type === 'Ready');
+export function findPodCondition(pod: Pod, type: 'Ready' | 'PodScheduled'): Condition | undefined {
+  return pod.status?.conditions?.find((condition) => condition.type === type);
 }
 
 export function isPodReady(pod: Pod): boolean {
-  return readyCondition(pod)?.status === 'True';
+  return findPodCondition(pod, 'Ready')?.status === 'True';
+}
+
+/**
+ * Completes a status condition with its `lastTransitionTime`. The time is copied from the `previous`
+ * condition of the same type if the status is unchanged, and is `wallMs` otherwise.
+ */
+export function buildCondition(
+  condition: Omit<Required<Condition>, 'lastTransitionTime'>,
+  previous: readonly Condition[] | undefined,
+  wallMs: number,
+): Required<Condition> {
+  const known = previous?.find(({ type }) => type === condition.type);
+  const since = known?.status === condition.status ? known.lastTransitionTime : undefined;
+  return { ...condition, lastTransitionTime: since ?? formatTime(wallMs) };
+}
+
+/** The fields that KvorumBackup, KvorumBackupSchedule and KvorumRestore objects have in common. */
+export interface RequestMetadata {
+  name: string;
+  uid: string;
+  /** Name of the KvorumCluster that the object applies to. */
+  cluster: string;
+  createdAtMs: number;
+}
+
+export function requestMetadata(object: ApiObject, cluster = ''): RequestMetadata {
+  const createdAtMs = parseTime(object.metadata?.creationTimestamp);
+  return { name: nameOf(object), uid: uidOf(object), cluster, createdAtMs };
+}
+
+/** Comparator that orders objects by creation time, and then by name. */
+export function oldestFirst(a: RequestMetadata, b: RequestMetadata): number {
+  return a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1);
 }

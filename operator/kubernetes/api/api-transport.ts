@@ -39,11 +39,6 @@ export function patchRequest(path: string, body: object, query: Record<string, s
   return { method: 'PATCH', path, query: { fieldManager, ...query }, body, contentType };
 }
 
-/** Returns a request that creates an object in the collection at `path`. */
-export function createRequest(path: string, body: object): ApiRequest {
-  return { method: 'POST', path, query: { fieldManager }, body };
-}
-
 /** The result of a request. With `unanswered`, it is unknown whether the request took effect. */
 export type ApiResponse =
   | { type: 'done'; status: number; body: unknown }
@@ -71,7 +66,7 @@ export interface WatchHandler {
 }
 
 export interface ApiTransport {
-  /** Sends a request. Failures are reported in the reply; the promise never rejects. */
+  /** Sends a request. Failures are reported in the response; the promise never rejects. */
   request(request: ApiRequest): Promise<ApiResponse>;
   /** Starts a watch and returns a function that cancels it. The handler is not called after cancellation. */
   watch(path: string, query: Record<string, string>, handler: WatchHandler): () => void;
@@ -87,6 +82,19 @@ export interface ApiContext {
   namespace: string;
 }
 
+/** The dependencies that the components of one cluster's operator share. */
+export interface ClusterContext extends ApiContext {
+  /** Name of the KvorumCluster. */
+  cluster: string;
+  info: LogFunction;
+  warn: LogFunction;
+}
+
+/** Returns whether the API server responded with one of the given HTTP error statuses. */
+export function isRefused(response: ApiResponse, ...statuses: number[]): boolean {
+  return response.type === 'refused' && statuses.includes(response.status);
+}
+
 /** Returns a one-line description of a failed request. */
 export function describeApiFailure(response: ApiResponse): string {
   if (response.type === 'unanswered') return response.reason;
@@ -99,15 +107,11 @@ export function isPermanentFailure(response: ApiResponse): boolean {
   return response.type === 'refused' && response.status < 500 && ![408, 409, 429].includes(response.status);
 }
 
-export interface StatusDetails {
-  reason: string;
-  message: string;
-  /** Name of the object that the `Status` refers to. */
-  name: string;
-}
-
-/** Extracts the fields of a Kubernetes `Status` object. They are empty if `body` is not one. */
-export function parseStatusDetails(body: unknown): StatusDetails {
+/**
+ * Extracts the fields of a Kubernetes `Status` object; `name` is the object that it refers to. All are empty
+ * if `body` is not a `Status`.
+ */
+export function parseStatusDetails(body: unknown): { reason: string; message: string; name: string } {
   const empty = { reason: '', message: '', name: '' };
   if (typeof body !== 'object' || body === null || !('kind' in body) || body.kind !== 'Status') return empty;
   const status = body as { reason?: unknown; message?: unknown; details?: { name?: unknown } };

@@ -66,12 +66,8 @@ export class ClientTransport implements ApiTransport {
         else handler.ended((error as { statusCode?: number }).statusCode ?? 0, describeError(error));
       });
     };
-    const call = new Watch(this.config).watch(
-      path,
-      { ...query, timeoutSeconds: watchSeconds },
-      onEvent,
-      onEnd,
-    );
+    const watchQuery = { ...query, timeoutSeconds: watchSeconds };
+    const call = new Watch(this.config).watch(path, watchQuery, onEvent, onEnd);
     call.catch(onEnd);
     return () => {
       isClosed = true;

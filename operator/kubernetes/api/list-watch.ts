@@ -34,10 +34,9 @@ const resyncMs = 300_000;
 export class ListWatch<T extends ApiObject> {
   private objects = new Map<string, T>();
   private version = '';
-  private listed = false;
   private stopped = true;
   private backoffMs = backoffMinMs;
-  /** Why the objects cannot be listed; '' if the last list succeeded. */
+  /** Error message of the last list request; '' if that request succeeded. */
   problem = '';
   private listedAt = 0;
   /** Counts list requests, so that the response to a superseded one is ignored. */
@@ -53,9 +52,7 @@ export class ListWatch<T extends ApiObject> {
    * Whether the cache is filled: a list response has arrived since the start or since the last `invalidate`
    * call.
    */
-  get synced(): boolean {
-    return this.listed;
-  }
+  synced = false;
 
   all(): T[] {
     return [...this.objects.values()];
@@ -73,7 +70,7 @@ export class ListWatch<T extends ApiObject> {
 
   /** Marks the cache as not synced until the next list response arrives. */
   invalidate(): void {
-    this.listed = false;
+    this.synced = false;
   }
 
   /**
@@ -85,15 +82,15 @@ export class ListWatch<T extends ApiObject> {
   }
 
   /**
-   * Returns whether the cached objects were listed while the current version of their CRD was installed, and
-   * lists them again if not. This is needed because a CRD change alters which fields the API server returns,
-   * without any watch event.
+   * Returns whether the cached objects were listed under the currently installed generation of their CRD. If
+   * they were not, starts a new list request. A CRD change alters which fields the API server returns, but
+   * causes no watch event for the objects.
    *
-   * @param versionAfter - Returns the version of the CRD as read after the given time, or null if it is
-   *   unknown or unusable.
+   * @param versionAfter - Returns the CRD's generation, read after `listedAt`. Null means that the generation
+   *   is unknown, or that the CRD removes spec fields.
    */
   isListedUnder(versionAfter: (listedAt: number) => number | null): boolean {
-    const schemaVersion = this.listed ? versionAfter(this.listedAt) : null;
+    const schemaVersion = this.synced ? versionAfter(this.listedAt) : null;
     if (schemaVersion === null) return false;
     if (schemaVersion !== this.schema.requested) {
       this.schema.requested = schemaVersion;
@@ -120,9 +117,9 @@ export class ListWatch<T extends ApiObject> {
     const { path, query = {}, transport, timers } = this.options;
     this.lists += 1;
     this.isListing = true;
-    const [number, { requested }] = [this.lists, this.schema];
+    const [listNumber, { requested }] = [this.lists, this.schema];
     const response = await transport.request({ method: 'GET', path, query });
-    if (this.stopped || number !== this.lists) return;
+    if (this.stopped || listNumber !== this.lists) return;
     if (response.type !== 'done') {
       if (this.problem === '') this.options.failed(describeApiFailure(response));
       this.problem = describeApiFailure(response);
@@ -133,7 +130,7 @@ export class ListWatch<T extends ApiObject> {
     const list = response.body as ApiList;
     this.objects = new Map(itemsOf(list).map((item) => [nameOf(item), item as T]));
     this.version = list.metadata?.resourceVersion ?? '';
-    this.listed = true;
+    this.synced = true;
     this.isListing = false;
     this.schema.listed = requested;
     this.listedAt = timers.now();
@@ -176,9 +173,6 @@ export class ListWatch<T extends ApiObject> {
   private scheduleRetry(run: () => void): void {
     const delayMs = this.backoffMs;
     this.backoffMs = Math.min(2 * this.backoffMs, backoffMaxMs);
-    this.cancelTimer = this.options.timers.after(delayMs, () => {
-      this.cancelTimer = null;
-      run();
-    });
+    this.cancelTimer = this.options.timers.after(delayMs, run);
   }
 }

@@ -2,8 +2,7 @@
 
 export const kvorumGroup = 'kvorum.dev';
 export const kvorumVersion = 'v1alpha1';
-/** Name of the KvorumCluster CRD. */
-export const clusterCrdName = `kvorumclusters.${kvorumGroup}`;
+export const kvorumApiVersion = `${kvorumGroup}/${kvorumVersion}`;
 
 const groups = {
   configmaps: '/api/v1',
@@ -17,11 +16,11 @@ const groups = {
   certificates: '/apis/cert-manager.io/v1',
   leases: '/apis/coordination.k8s.io/v1',
   events: '/apis/events.k8s.io/v1',
-  kvorumclusters: `/apis/${kvorumGroup}/${kvorumVersion}`,
-  kvorumaccesses: `/apis/${kvorumGroup}/${kvorumVersion}`,
-  kvorumbackups: `/apis/${kvorumGroup}/${kvorumVersion}`,
-  kvorumbackupschedules: `/apis/${kvorumGroup}/${kvorumVersion}`,
-  kvorumrestores: `/apis/${kvorumGroup}/${kvorumVersion}`,
+  kvorumclusters: `/apis/${kvorumApiVersion}`,
+  kvorumaccesses: `/apis/${kvorumApiVersion}`,
+  kvorumbackups: `/apis/${kvorumApiVersion}`,
+  kvorumbackupschedules: `/apis/${kvorumApiVersion}`,
+  kvorumrestores: `/apis/${kvorumApiVersion}`,
 } as const;
 
 export type Resource = keyof typeof groups;
@@ -56,4 +55,4 @@ export function crdPath(name: string): string {
 }
 
 /** Path of the KvorumCluster CRD. */
-export const clusterCrdPath = crdPath(clusterCrdName);
+export const clusterCrdPath = crdPath(`kvorumclusters.${kvorumGroup}`);

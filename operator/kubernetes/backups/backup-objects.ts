@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import { emptyRetentionCounts, type RetentionCounts } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
-import { nameOf, uidOf, type ApiObject } from '../api/api-objects.js';
+import { requestMetadata, type ApiObject, type RequestMetadata } from '../api/api-objects.js';
 import { isRestoredByVelero } from '../objects/velero.js';
 import {
   backupSpec,
@@ -20,11 +20,7 @@ export type BackupObjectPhase = 'Pending' | 'Running' | 'Verifying' | 'Completed
 
 export type BackupStatus = z.infer<typeof backupStatus> & { phase?: BackupObjectPhase | undefined };
 
-export interface KvorumBackup {
-  name: string;
-  uid: string;
-  cluster: string;
-  createdAtMs: number;
+export interface KvorumBackup extends RequestMetadata {
   timeoutMs: number;
   keepUntilMs: number;
   /** Name of the schedule that created the object; '' for a manual backup. */
@@ -36,11 +32,7 @@ export interface KvorumBackup {
   status: BackupStatus;
 }
 
-export interface KvorumBackupSchedule {
-  name: string;
-  uid: string;
-  cluster: string;
-  createdAtMs: number;
+export interface KvorumBackupSchedule extends RequestMetadata {
   cron: string;
   timeZone: string | null;
   timeout: string;
@@ -61,14 +53,10 @@ const [partialBackupSpec, partialScheduleSpec] = [backupSpec.partial(), schedule
 
 export function parseBackup(object: ApiObject): KvorumBackup {
   const { spec, status } = withCurrentNames('kvorumbackups', object);
-  const {
-    cluster = '',
-    timeout = defaultBackupTimeout,
-    retainUntil,
-  } = parseFields(partialBackupSpec, spec).fields;
+  const { fields } = parseFields(partialBackupSpec, spec);
+  const { cluster, timeout = defaultBackupTimeout, retainUntil } = fields;
   return {
-    ...{ name: nameOf(object), uid: uidOf(object), cluster },
-    createdAtMs: parseTime(object.metadata?.creationTimestamp),
+    ...requestMetadata(object, cluster),
     timeoutMs: parseTimeout(timeout),
     keepUntilMs: parseTime(retainUntil),
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
@@ -80,19 +68,12 @@ export function parseBackup(object: ApiObject): KvorumBackup {
 export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
   const { spec, status } = withCurrentNames('kvorumbackupschedules', object);
   const { fields, isInvalid } = parseFields(partialScheduleSpec, spec);
-  const {
-    cluster = '',
-    schedule = '',
-    timeZone = null,
-    timeout = defaultBackupTimeout,
-    testRestore,
-  } = fields;
+  const { cluster, schedule = '', timeZone = null, timeout = defaultBackupTimeout, testRestore } = fields;
   const retention = { ...emptyRetentionCounts, ...fields.retention };
   // Applying only the valid part of a policy would delete backups that the rest retains.
   const hasPolicy = !isInvalid('retention') && Object.values(retention).some((count) => count > 0);
   return {
-    ...{ name: nameOf(object), uid: uidOf(object), cluster },
-    createdAtMs: parseTime(object.metadata?.creationTimestamp),
+    ...requestMetadata(object, cluster),
     cron: schedule,
     timeZone,
     timeout,

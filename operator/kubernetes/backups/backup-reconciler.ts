@@ -8,10 +8,10 @@ import type { BackupRunner } from '../../backup/backup-runner.js';
 import { nextScheduledTime } from '../../backup/cron-schedule.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
-import { collectionPath, kvorumGroup, kvorumVersion, objectPath } from '../api/resource-paths.js';
+import { objectPath, kvorumApiVersion } from '../api/resource-paths.js';
 import { ReconcileLoop, type ReconcileLoopOptions } from '../reconcile-loop.js';
 import { restoredByVeleroMessage, veleroExcludeLabels } from '../objects/velero.js';
-import { patchStatus } from '../patch-status.js';
+import { patchStatus, saveObject } from '../object-requests.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   isBackupFinished,
@@ -34,10 +34,10 @@ import {
   expiredBackupObjects,
 } from './plan-backups.js';
 import type { TestRestoreReconciler } from './test-restore-reconciler.js';
-import { createRequest } from '../api/api-transport.js';
+import { isRefused } from '../api/api-transport.js';
+import { oldestFirst } from '../api/api-objects.js';
 
 export interface BackupReconcilerOptions extends ReconcileLoopOptions {
-  cluster: string;
   /** Returns the `BackupRunner` of the running controller, or null if no controller is running. */
   backups: () => BackupRunner | null;
   /** Returns the backup target of the KvorumCluster, or null if it has none. */
@@ -55,8 +55,8 @@ const interrupted = 'The backup was interrupted by an operator restart or failov
 export class BackupReconciler {
   private readonly loop: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
   /**
-   * Identifies the backup target and the latest successful backup at the time when retention was last
-   * applied; '' if that failed. A change triggers another run.
+   * The backup target and the latest successful backup for which the retention policy was last applied, as
+   * JSON; '' if applying it failed. The policy is applied again when either changes.
    */
   private listedState = '';
   /**
@@ -130,10 +130,8 @@ export class BackupReconciler {
     const spec = target();
     const wall = timers.wall();
     if (spec === null || backup.isFromVelero) {
-      await this.writeStatus(
-        backup,
-        failedBackupStatus(backup, backup.isFromVelero ? restoredByVeleroMessage : noTarget, wall),
-      );
+      const reason = backup.isFromVelero ? restoredByVeleroMessage : noTarget;
+      await this.writeStatus(backup, failedBackupStatus(backup, reason, wall));
       return;
     }
     const { timeoutMs, keepUntilMs } = backup;
@@ -150,25 +148,22 @@ export class BackupReconciler {
   }
 
   private async reconcileSchedule(schedule: KvorumBackupSchedule): Promise<void> {
-    const { timers, namespace, cluster, transport } = this.options;
+    const { timers, cluster } = this.options;
     const wall = timers.wall();
     const { name, cron, timeZone, timeout } = schedule;
     try {
       const due = nextDueTime(schedule, wall);
       if (due !== null) {
-        const metadata = {
-          name: scheduledBackupName(schedule, due),
-          labels: { [scheduleLabel]: name, ...veleroExcludeLabels },
-        };
-        const head = { apiVersion: `${kvorumGroup}/${kvorumVersion}`, kind: 'KvorumBackup' };
-        const body = { ...head, metadata, spec: { cluster, timeout } };
-        const path = collectionPath('kvorumbackups', namespace);
-        const created = await transport.request(createRequest(path, body));
+        const labels = { [scheduleLabel]: name, ...veleroExcludeLabels };
+        const metadata = { name: scheduledBackupName(schedule, due), labels };
+        const spec = { cluster, timeout };
+        const body = { apiVersion: kvorumApiVersion, kind: 'KvorumBackup', metadata, spec };
+        const created = await saveObject(this.options, 'kvorumbackups', body);
         // A 409 means that the object already exists, which counts as success.
-        if (created.type === 'unanswered' || (created.type === 'refused' && created.status !== 409)) return;
+        if (created.type !== 'done' && !isRefused(created, 409)) return;
       }
       const nextMs = nextScheduledTime(cron, timeZone, wall);
-      await this.writeSchedule(schedule, { ...(due === null ? {} : { lastMs: due }), nextMs, message: '' });
+      await this.writeSchedule(schedule, { lastMs: due ?? undefined, nextMs, message: '' });
     } catch (error) {
       await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });
     }
@@ -179,18 +174,12 @@ export class BackupReconciler {
     { lastMs, nextMs, message }: { lastMs?: number; nextMs: number | null; message: string },
   ): Promise<void> {
     const lastScheduleTime = lastMs === undefined ? status.lastScheduleTime : new Date(lastMs).toISOString();
-    const nextTimeText = nextMs === null ? undefined : new Date(nextMs).toISOString();
-    if (
-      status.nextScheduleTime === nextTimeText &&
-      status.lastScheduleTime === lastScheduleTime &&
-      status.message === message
-    )
-      return;
-    await this.patch('kvorumbackupschedules', name, {
-      lastScheduleTime,
-      nextScheduleTime: nextTimeText ?? null,
-      message,
-    });
+    const nextScheduleTime = nextMs === null ? null : new Date(nextMs).toISOString();
+    const hasSameTimes =
+      (status.nextScheduleTime ?? null) === nextScheduleTime && status.lastScheduleTime === lastScheduleTime;
+    if (hasSameTimes && status.message === message) return;
+    const update = { lastScheduleTime, nextScheduleTime, message };
+    await patchStatus(this.options, 'kvorumbackupschedules', name, { status: update });
   }
 
   /**
@@ -201,8 +190,8 @@ export class BackupReconciler {
     const { timers, warn } = this.options;
     const target = this.options.target();
     const successful = own.filter(({ status }) => status.phase === 'Completed');
-    successful.sort((a, b) => b.createdAtMs - a.createdAtMs || (a.name < b.name ? 1 : -1));
-    const state = JSON.stringify([target, successful[0]?.uid]);
+
+    const state = JSON.stringify([target, successful.sort(oldestFirst).at(-1)?.uid]);
     if (target === null || this.listedState === state) return;
     if (this.listingRunner === runner || timers.now() < this.retryAt) return;
     this.listingRunner = runner;
@@ -228,21 +217,12 @@ export class BackupReconciler {
   /** Writes the status if it has changed. Returns false if the write failed. */
   private async writeStatus(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
     if (JSON.stringify(sortedEntries(status)) === JSON.stringify(sortedEntries(backup.status))) return true;
-    return this.patch('kvorumbackups', backup.name, status);
-  }
-
-  private async patch(
-    resource: 'kvorumbackups' | 'kvorumbackupschedules',
-    name: string,
-    status: object,
-  ): Promise<boolean> {
-    const response = await patchStatus(this.options, resource, name, { status });
-    return response.type === 'done';
+    return (await patchStatus(this.options, 'kvorumbackups', backup.name, { status })).type === 'done';
   }
 }
 
 /** Returns the entries sorted by name, for comparison. Omits null values, as the API server does. */
 function sortedEntries(status: object): [string, unknown][] {
-  const notified = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
-  return notified.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];
+  const defined = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
+  return defined.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];
 }

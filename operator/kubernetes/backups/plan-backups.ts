@@ -7,7 +7,7 @@ import {
   type RetentionPolicy,
 } from '../../../core/backup/retention.js';
 import { scheduleIntervalMs, nextScheduledTime, validateCronExpression } from '../../backup/cron-schedule.js';
-import type { Condition } from '../api/api-objects.js';
+import { buildCondition, oldestFirst, type Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   isBackupFinished,
@@ -28,7 +28,7 @@ const maxFailedBackups = 5;
 /** Returns the oldest backup that has not been started, or null if there is none. */
 export function nextPendingBackup(backups: readonly KvorumBackup[]): KvorumBackup | null {
   const waiting = backups.filter(({ status }) => (status.phase ?? 'Pending') === 'Pending');
-  return waiting.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))[0] ?? null;
+  return waiting.sort(oldestFirst)[0] ?? null;
 }
 
 /** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
@@ -48,11 +48,13 @@ export function scheduledBackupName({ name }: KvorumBackupSchedule, timeMs: numb
 }
 
 /**
- * Returns the combined retention policy of a cluster's schedules, or null if none of them has `retention`.
+ * Returns the combined retention policy of a cluster's backup schedules, or null if none of them has
+ * `retention`. The policy treats backups as follows:
  *
- * Each schedule's `retention` applies to its own backups, even if the schedule is suspended or invalid. A backup
- * that no `retention` governs is retained while its object exists: a manual backup without `retainUntil`, and a
- * backup whose schedule has no `retention` or was deleted. Other backups fall under the union of all policies.
+ * - A schedule's `retention` applies to the backups of that schedule, even if it is suspended or invalid.
+ * - A backup with `retainUntil` is retained at least until that time.
+ * - A backup with neither is retained for as long as its KvorumBackup object exists.
+ * - All other backups fall under the union of the schedules' policies.
  */
 export function retentionPolicy(
   schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'retention'>[],
@@ -88,15 +90,13 @@ export function mostFrequentSchedule(
   return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
 }
 
-/** Returns the scheduled KvorumBackup objects whose backup is among the `expired` IDs. */
-export function expiredBackupObjects(
-  backups: readonly KvorumBackup[],
-  expired: readonly string[],
-): KvorumBackup[] {
-  return backups.filter(
-    (backup) =>
-      backup.schedule !== '' && isBackupFinished(backup) && expired.includes(backup.status.id ?? ''),
-  );
+/**
+ * Returns the finished KvorumBackup objects that a schedule created and whose data has expired under the
+ * retention policy. `expired` lists the IDs of the expired backups.
+ */
+export function expiredBackupObjects(backups: readonly KvorumBackup[], expired: readonly string[]) {
+  const finished = backups.filter((backup) => backup.schedule !== '' && isBackupFinished(backup));
+  return finished.filter(({ status }) => expired.includes(status.id ?? ''));
 }
 
 /** Returns the failed KvorumBackup objects of each schedule, except for the latest `maxFailedBackups`. */
@@ -119,10 +119,9 @@ export function buildBackupStatus(
 ): StatusUpdate<BackupStatus> {
   const { id, phase, reason, markMs, begunAtMs, endedAtMs, partitions, archived, bytes } = progress;
   const condition = (type: string, isTrue: boolean): Required<Condition> => {
-    const known = before.conditions?.find((one) => one.type === type);
     const status = endedAtMs === 0 ? 'Unknown' : isTrue ? 'True' : 'False';
-    const since = known?.status === status ? known.lastTransitionTime : formatTime(wallMs);
-    return { type, status, reason: phase, message: reason, observedGeneration: 1, lastTransitionTime: since };
+    const fields = { type, status, reason: phase, message: reason, observedGeneration: 1 };
+    return buildCondition(fields, before.conditions, wallMs);
   };
   return {
     ...{ id, phase, message: reason, recoveryPoint: optionalTime(markMs ?? 0) },

@@ -2,27 +2,35 @@
  * Builds the test restore Job, which runs the same code as `kvorum verify --restore`, and parses its result.
  */
 import type { V1Job } from '@kubernetes/client-node';
+import { z } from 'zod';
 import { formatTarget, type TargetSpec } from '../../../core/backup/target-spec.js';
 import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
 import type { Json, Pod } from '../api/api-objects.js';
-import { backupCredentialMounts, decryptionKeyMounts, type PodMounts } from '../objects/backup-volume.js';
+import {
+  backupCredentialMounts,
+  decryptionKeyMounts,
+  noMounts,
+  toEnvVars,
+} from '../objects/backup-volume.js';
 import { clusterIdOf, parseQuantity, type KvorumCluster } from '../objects/cluster-spec.js';
 import { containerSecurityContext, podSecurityContext } from '../objects/desired-pod.js';
+import { volumeClaimSpec } from '../objects/desired-objects.js';
 import { commonLabels } from '../objects/object-names.js';
-import { asObject } from '../objects/untrusted-fields.js';
 import { veleroExcludeLabels } from '../objects/velero.js';
 import { clusterKeyMounts } from '../objects/cluster-key-volume.js';
 
 export type Job = Json<V1Job>;
 
-/** The result that the Job writes to its container's termination message. */
-export interface TestRestoreReport {
-  backup: string;
-  keys: number;
-  seconds: number;
+const reportSchema = z.object({
+  backup: z.string().catch(''),
+  keys: z.number().catch(0),
+  seconds: z.number().catch(0),
   /** Why the restore failed; '' on success. */
-  reason: string;
-}
+  reason: z.string(),
+});
+
+/** The result that the Job writes to its container's termination message. */
+export type TestRestoreReport = z.infer<typeof reportSchema>;
 
 /** Name of the Job annotation that stores the ID of the backup under test ({@link TestedBackup.backup}). */
 export const backupAnnotation = 'kvorum.dev/backup';
@@ -39,8 +47,8 @@ export interface TestedBackup {
   /** Name of the Job. */
   name: string;
   /**
-   * The ID of the backup on which a failure is recorded if the Job fails before it reports which backup it
-   * tested.
+   * ID of the latest successful backup when the Job was created. If the Job fails without reporting which
+   * backup it tested, the failure is recorded on this one.
    */
   backup: string;
   target: TargetSpec;
@@ -48,15 +56,14 @@ export interface TestedBackup {
   decryptionSecret: string;
 }
 
-export function testRestoreJob(
-  cluster: KvorumCluster,
-  { name, backup, target, decryptionSecret }: TestedBackup,
-): Job {
+export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Job {
+  const { name, backup, target, decryptionSecret } = tested;
   const { spec } = cluster;
   const parts = [
     backupCredentialMounts(spec.backup.secret),
     decryptionKeyMounts(decryptionSecret),
-    pvcAccessMounts(cluster, target),
+    // The server that exposes a backup PVC requires the cluster key.
+    'claim' in target ? clusterKeyMounts(cluster.name) : noMounts,
   ];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
@@ -90,7 +97,7 @@ export function testRestoreJob(
               // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
               command: ['node', 'dist/launcher/test-restore.js'],
               args: [...sourceArgs, '--scratch', scratch, '--report', '/dev/termination-log'],
-              env: Object.entries(variables).map(([variable, value]) => ({ name: variable, value })),
+              env: toEnvVars(variables),
               resources: requests === undefined ? {} : { requests },
               securityContext: containerSecurityContext,
               volumeMounts: [
@@ -107,27 +114,12 @@ export function testRestoreJob(
   };
 }
 
-/**
- * Returns the mounts that give the Job the cluster key if the backups are on a PVC. The server that exposes
- * the PVC requires that key.
- */
-function pvcAccessMounts({ name }: KvorumCluster, target: TargetSpec): PodMounts {
-  if (!('claim' in target)) return { volumes: [], mounts: [], variables: {} };
-  return clusterKeyMounts(name);
-}
-
-/**
- * Returns an ephemeral volume large enough for one worker to store one replica of the whole cluster's data.
- */
+/** Returns the temporary volume of the test restore Job, sized for one copy of all data in the cluster. */
 function scratchVolume({ spec }: KvorumCluster) {
   const { workers, replicationFactor, storage } = spec;
   const replicas = Math.min(workers, replicationFactor ?? defaultReplicas);
   const bytes = Math.ceil(((parseQuantity(storage.size) ?? 0) * workers) / replicas);
-  const request = {
-    accessModes: ['ReadWriteOnce'],
-    resources: { requests: { storage: String(bytes) } },
-    ...(storage.className === '' ? {} : { storageClassName: storage.className }),
-  };
+  const request = volumeClaimSpec(String(bytes), storage.className);
   return { name: 'scratch', ephemeral: { volumeClaimTemplate: { spec: request } } };
 }
 
@@ -144,17 +136,9 @@ export function findTestRestoreReport(pods: readonly Pod[]): TestRestoreReport |
   for (const { status } of latestFirst) {
     const message = status?.containerStatuses?.[0]?.state?.terminated?.message;
     try {
-      const { backup, keys, seconds, reason } = asObject(JSON.parse(message ?? ''));
-      if (typeof reason !== 'string') continue;
-      const count = (value: unknown) => (typeof value === 'number' ? value : 0);
-      return {
-        backup: typeof backup === 'string' ? backup : '',
-        keys: count(keys),
-        seconds: count(seconds),
-        reason,
-      };
+      return reportSchema.parse(JSON.parse(message ?? ''));
     } catch {
-      // The pod was killed before it wrote a report.
+      // The pod was killed before it wrote a valid report.
     }
   }
   return null;

@@ -3,18 +3,12 @@
  * backup into a temporary cluster. The result is recorded in the status of the backup and of the schedule. It
  * runs only in the active operator; after an operator failover, the new one picks up the existing Job.
  */
-import type { TargetSpec } from '../../../core/backup/target-spec.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
 import { itemsOf, type ApiList, type Condition } from '../api/api-objects.js';
-import {
-  describeApiFailure,
-  createRequest,
-  type ApiContext,
-  type LogFunction,
-} from '../api/api-transport.js';
-import { collectionPath, objectPath } from '../api/resource-paths.js';
-import { patchStatus } from '../patch-status.js';
+import { describeApiFailure, isRefused, type ApiContext, type LogFunction } from '../api/api-transport.js';
+import { collectionPath, objectPath, type Resource } from '../api/resource-paths.js';
+import { patchStatus, getObject, saveObject } from '../object-requests.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 import {
@@ -25,7 +19,7 @@ import {
   type Job,
   type TestRestoreReport,
 } from './test-restore-job.js';
-import { parseTime } from '../../timestamps.js';
+import { parseTime, formatTime } from '../../timestamps.js';
 
 export interface TestRestoreReconcilerOptions extends ApiContext {
   /** Returns the KvorumCluster, or null if it is not known yet. */
@@ -77,7 +71,10 @@ export class TestRestoreReconciler {
     }
   }
 
-  /** Updates the metrics from the schedule whose test is due first. */
+  /**
+   * Updates the test restore metrics. If several backup schedules run test restores, the metrics describe the
+   * one whose next test is due first.
+   */
   private updateStats(testing: readonly { schedule: KvorumBackupSchedule; everyMs: number }[]): void {
     const due = testing.map(({ schedule: { createdAtMs, status }, everyMs }) => {
       const lastMs = parseTime(status.lastSuccessfulTestTime);
@@ -95,29 +92,20 @@ export class TestRestoreReconciler {
   }
 
   private async getJob(schedule: KvorumBackupSchedule): Promise<Job | null | 'unknown'> {
-    const { transport, namespace } = this.options;
-    const path = objectPath('jobs', namespace, jobName(schedule));
-    const response = await transport.request({ method: 'GET', path });
+    const response = await getObject(this.options, 'jobs', jobName(schedule));
     if (response.type === 'done') return response.body as Job;
-    return response.type === 'refused' && response.status === 404 ? null : 'unknown';
+    return isRefused(response, 404) ? null : 'unknown';
   }
 
   private async startJob(schedule: KvorumBackupSchedule, backups: readonly KvorumBackup[]): Promise<void> {
-    const { transport, namespace, emit, warn } = this.options;
+    const { emit, warn } = this.options;
     const cluster = this.options.cluster();
-    const target: TargetSpec | null = cluster?.spec.backup.target ?? null;
+    const target = cluster?.spec.backup.target ?? null;
     const latest = latestSuccessful(backups);
     if (cluster === null || target === null || latest === undefined) return;
-    const name = jobName(schedule);
-    const { decryptionSecret: identity } = schedule;
-    const body = testRestoreJob(cluster, {
-      name,
-      backup: latest.status.id ?? '',
-      target,
-      decryptionSecret: identity,
-    });
-    const path = collectionPath('jobs', namespace);
-    const response = await transport.request(createRequest(path, body));
+    const { decryptionSecret } = schedule;
+    const tested = { name: jobName(schedule), backup: latest.status.id ?? '', target, decryptionSecret };
+    const response = await saveObject(this.options, 'jobs', testRestoreJob(cluster, tested));
     if (response.type === 'done')
       emit('Normal', 'TestRestoreStarted', `Started a test restore of ${latest.name}`);
     else warn('cannot create the test restore Job', { reason: describeApiFailure(response) });
@@ -142,48 +130,41 @@ export class TestRestoreReconciler {
     const text = isSuccess
       ? `restored and verified ${report.keys} keys in ${report.seconds} s`
       : report.reason;
-    if (backup !== undefined && !(await this.setCondition(backup, isSuccess, text, now))) return;
-    const tried = {
+    if (backup !== undefined && !(await this.setCondition(backup, isSuccess, text, wallMs))) return;
+    const result = {
       lastTestTime: now,
       testMessage: text,
-      ...(isSuccess ? { lastSuccessfulTestTime: now } : {}),
+      ...(isSuccess && { lastSuccessfulTestTime: now }),
     };
-    if (!(await this.patch('kvorumbackupschedules', schedule.name, tried))) return;
+    if (!(await this.patch('kvorumbackupschedules', schedule.name, result))) return;
     this.attemptedAtMs.set(schedule.name, wallMs);
-    const what = backup?.name ?? id ?? 'a backup';
-    emit(
-      isSuccess ? 'Normal' : 'Warning',
-      isSuccess ? 'TestRestored' : 'TestRestoreFailed',
-      `${what}: ${text}`,
-    );
+    const message = `${backup?.name ?? id ?? 'a backup'}: ${text}`;
+    if (isSuccess) emit('Normal', 'TestRestored', message);
+    else emit('Warning', 'TestRestoreFailed', message);
     const path = objectPath('jobs', namespace, name);
     await transport.request({ method: 'DELETE', path, body: { propagationPolicy: 'Background' } });
   }
 
   private setCondition(
-    { name, status }: KvorumBackup,
+    backup: KvorumBackup,
     isSuccess: boolean,
     message: string,
-    now: string,
+    wallMs: number,
   ): Promise<boolean> {
     const condition: Required<Condition> = {
       type: 'TestRestored',
       status: isSuccess ? 'True' : 'False',
       reason: isSuccess ? 'Restored' : 'NotRestored',
-      ...{ message, observedGeneration: 1, lastTransitionTime: now.replace(/\.\d+Z$/, 'Z') },
+      ...{ message, observedGeneration: 1, lastTransitionTime: formatTime(wallMs) },
     };
-    const others = (status.conditions ?? []).filter(({ type }) => type !== condition.type);
-    return this.patch('kvorumbackups', name, { conditions: [...others, condition] });
+    const others = (backup.status.conditions ?? []).filter(({ type }) => type !== condition.type);
+    return this.patch('kvorumbackups', backup.name, { conditions: [...others, condition] });
   }
 
-  private async patch(
-    resource: 'kvorumbackups' | 'kvorumbackupschedules',
-    name: string,
-    status: object,
-  ): Promise<boolean> {
+  private async patch(resource: Resource, name: string, status: object): Promise<boolean> {
     const response = await patchStatus(this.options, resource, name, { status });
     // If the object was deleted, there is no status to update.
-    return response.type === 'done' || (response.type === 'refused' && response.status === 404);
+    return response.type === 'done' || isRefused(response, 404);
   }
 }
 

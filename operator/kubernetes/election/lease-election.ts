@@ -14,11 +14,12 @@ import type { Lease, OwnerReference } from '../api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
-  fieldManager,
+  isRefused,
   type ApiResponse,
   type ApiContext,
 } from '../api/api-transport.js';
-import { collectionPath, objectPath } from '../api/resource-paths.js';
+import { getObject, saveObject } from '../object-requests.js';
+import { formatMicroTime } from '../../timestamps.js';
 
 export interface LeaseElectionOptions extends ApiContext {
   name: string;
@@ -38,17 +39,13 @@ export interface LeaseElectionOptions extends ApiContext {
   following: (holder: string) => void;
 }
 
-interface ObservedLease {
-  resourceVersion: string;
-  /** Time at which this resource version was first observed. */
-  at: number;
-}
-
 export class LeaseElection {
-  private active = false;
+  /** Whether this operator holds the Lease. */
+  isActive = false;
   private stopped = true;
   private renewedAt = 0;
-  private seen: ObservedLease = { resourceVersion: '', at: 0 };
+  /** The Lease's latest known resource version, and the time at which it was first observed. */
+  private seen = { resourceVersion: '', at: 0 };
   private held: Lease | null = null;
   private holder = '';
   private cancelTimers: (() => void)[] = [];
@@ -58,14 +55,10 @@ export class LeaseElection {
    * The identity of the Lease holder whose process is known to have exited; '' if there is none. Its Lease
    * can be taken over without waiting for expiry.
    */
-  private ended = '';
+  private exitedHolder = '';
   private endWatch: () => void = () => undefined;
 
   constructor(private readonly options: LeaseElectionOptions) {}
-
-  get isActive(): boolean {
-    return this.active;
-  }
 
   start(): void {
     if (!this.stopped) return;
@@ -79,8 +72,8 @@ export class LeaseElection {
     this.stopped = true;
     for (const cancel of this.cancelTimers) cancel();
     this.follow('');
-    if (!this.active || this.held === null) return;
-    this.active = false;
+    if (!this.isActive || this.held === null) return;
+    this.isActive = false;
     await this.put({ ...this.held, spec: { ...this.held.spec, holderIdentity: '' } });
   }
 
@@ -88,17 +81,21 @@ export class LeaseElection {
     this.isPolling = true;
     this.pollImmediately = false;
     try {
-      await (this.active ? this.renew() : this.tryToAcquire());
+      await (this.isActive ? this.renew() : this.tryToAcquire());
     } finally {
       this.isPolling = false;
-      if (!this.stopped)
-        this.cancelTimers[0] = this.options.timers.after(this.pauseMs(), () => void this.poll());
+      this.schedulePoll();
     }
   }
 
+  private schedulePoll(): void {
+    const pauseMs = this.pollImmediately ? 0 : this.jitteredRetryMs();
+    if (!this.stopped) this.cancelTimers[0] = this.options.timers.after(pauseMs, () => void this.poll());
+  }
+
   private handleHolderExit(holder: string): void {
-    if (this.stopped || this.active || holder !== this.holder) return;
-    this.ended = holder;
+    if (this.stopped || this.isActive || holder !== this.holder) return;
+    this.exitedHolder = holder;
     this.pollImmediately = true;
     if (this.isPolling) return;
     this.cancelTimers[0]?.();
@@ -112,19 +109,15 @@ export class LeaseElection {
   private follow(holder: string): void {
     this.endWatch();
     this.endWatch = () => undefined;
-    this.ended = '';
+    this.exitedHolder = '';
     this.holder = holder;
     if (holder === '' || holder === this.options.identity) return;
     this.endWatch = this.options.watchHolder(holder, () => this.handleHolderExit(holder));
   }
 
-  private pauseMs(): number {
-    return this.pollImmediately ? 0 : this.jitteredRetryMs();
-  }
-
   /**
-   * Returns the retry interval, shortened by up to 9% depending on this operator's identity, so that operator
-   * replicas do not retry at the same time.
+   * Returns the interval between Lease requests. It is shortened by 0 to 9%, derived from this operator's
+   * identity, so that the operator replicas do not send their requests at the same time.
    */
   private jitteredRetryMs(): number {
     const spread = Buffer.from(this.options.identity).reduce((sum, byte) => sum + byte, 0) % 10;
@@ -134,26 +127,22 @@ export class LeaseElection {
   private checkRenewalDeadline(): void {
     const { timers, retryMs, durationMs } = this.options;
     const overdueMs = durationMs - retryMs;
-    if (this.active && timers.now() - this.renewedAt >= overdueMs) {
+    if (this.isActive && timers.now() - this.renewedAt >= overdueMs) {
       this.resign(`the Lease could not be renewed for ${Math.round(overdueMs / 1_000)} s`);
     }
     if (!this.stopped) this.cancelTimers[1] = timers.after(retryMs / 4, () => this.checkRenewalDeadline());
   }
 
   private resign(reason: string): void {
-    this.active = false;
+    this.isActive = false;
     this.held = null;
     this.seen = { resourceVersion: '', at: this.options.timers.now() };
     this.options.lost(reason);
   }
 
   private async tryToAcquire(): Promise<void> {
-    const { transport, timers, durationMs, identity } = this.options;
-    const response = await transport.request({
-      method: 'GET',
-      path: this.path(),
-      timeoutMs: this.timeoutMs(),
-    });
+    const { timers, durationMs, identity } = this.options;
+    const response = await getObject(this.options, 'leases', this.options.name, this.timeoutMs());
     if (this.stopped) return;
     if (isNotFound(response, this.options.name)) return this.acquire({ metadata: {} }, 0);
     if (response.type !== 'done') return;
@@ -163,7 +152,7 @@ export class LeaseElection {
     const holder = lease.spec?.holderIdentity ?? '';
     const leaseMs = Math.max(durationMs, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
     const unchangedMs = timers.now() - this.seen.at;
-    let free = holder === '' || holder === identity || holder === this.ended || unchangedMs >= leaseMs;
+    let free = holder === '' || holder === identity || holder === this.exitedHolder || unchangedMs >= leaseMs;
     if (!free && unchangedMs >= this.options.retryMs / 2) free = await this.mayReplace(holder);
     if (free) return this.acquire(lease, (lease.spec?.leaseTransitions ?? 0) + (holder === identity ? 0 : 1));
     if (holder === this.holder) return;
@@ -177,14 +166,14 @@ export class LeaseElection {
 
   private async acquire(lease: Lease, transitions: number): Promise<void> {
     const sentAt = this.options.timers.now();
-    const acquireTime = this.microTime();
+    const acquireTime = formatMicroTime(this.options.timers.wall());
     const response = await this.put({ ...lease, spec: { acquireTime, leaseTransitions: transitions } });
     // Another operator won the race. Reset, so that the next poll starts watching the new holder.
     if (response.type === 'refused') this.follow('');
     if (response.type !== 'done' || this.stopped) return;
     this.held = response.body as Lease;
     this.renewedAt = sentAt;
-    this.active = true;
+    this.isActive = true;
     this.follow(this.options.identity);
     this.options.acquired();
   }
@@ -193,11 +182,11 @@ export class LeaseElection {
     if (this.held === null) return;
     const sentAt = this.options.timers.now();
     const response = await this.put(this.held);
-    if (this.stopped || !this.active) return;
+    if (this.stopped || !this.isActive) return;
     if (response.type === 'done') {
       this.held = response.body as Lease;
       this.renewedAt = sentAt;
-    } else if (response.type === 'refused' && (response.status === 409 || response.status === 404)) {
+    } else if (isRefused(response, 404, 409)) {
       await this.reread(describeApiFailure(response));
     }
   }
@@ -207,13 +196,9 @@ export class LeaseElection {
    * operator's own renewals whose response was lost.
    */
   private async reread(problem: string): Promise<void> {
-    const { transport, identity } = this.options;
-    const response = await transport.request({
-      method: 'GET',
-      path: this.path(),
-      timeoutMs: this.timeoutMs(),
-    });
-    if (this.stopped || !this.active) return;
+    const { identity } = this.options;
+    const response = await getObject(this.options, 'leases', this.options.name, this.timeoutMs());
+    if (this.stopped || !this.isActive) return;
     if (response.type !== 'done' && !isNotFound(response, this.options.name)) return;
     const lease = response.type === 'done' ? (response.body as Lease) : null;
     if (lease?.spec?.holderIdentity === identity) this.held = lease;
@@ -221,40 +206,22 @@ export class LeaseElection {
   }
 
   private put(lease: Lease): Promise<ApiResponse> {
-    const { transport, namespace, name, labels, identity, durationMs } = this.options;
+    const { namespace, name, labels, identity, durationMs } = this.options;
     const owner = this.options.owner();
     const { resourceVersion } = lease.metadata ?? {};
-    const metadata = {
-      name,
-      namespace,
-      labels,
-      ...(resourceVersion === undefined ? {} : { resourceVersion }),
-      ...(owner === null ? {} : { ownerReferences: [owner] }),
-    };
+    const ownerReferences = owner === null ? undefined : [owner];
+    const metadata = { name, namespace, labels, resourceVersion, ownerReferences };
     const spec = {
       holderIdentity: identity,
       leaseDurationSeconds: Math.max(1, Math.ceil(durationMs / 1_000)),
       ...lease.spec,
-      renewTime: this.microTime(),
+      renewTime: formatMicroTime(this.options.timers.wall()),
     };
     const body = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec };
-    const query = { fieldManager };
-    const timeoutMs = this.timeoutMs();
-    const create = resourceVersion === undefined;
-    const path = create ? collectionPath('leases', namespace) : this.path();
-    return transport.request({ method: create ? 'POST' : 'PUT', path, query, body, timeoutMs });
+    return saveObject(this.options, 'leases', body, this.timeoutMs());
   }
 
   private timeoutMs(): number {
     return Math.max(500, this.options.retryMs);
-  }
-
-  /** Returns the current time as a Kubernetes MicroTime, such as `2026-01-31T12:00:00.000000Z`. */
-  private microTime(): string {
-    return new Date(this.options.timers.wall()).toISOString().replace('Z', '000Z');
-  }
-
-  private path(): string {
-    return objectPath('leases', this.options.namespace, this.options.name);
   }
 }

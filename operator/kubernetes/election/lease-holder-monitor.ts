@@ -6,7 +6,7 @@ import type { ProcessExitWatcher } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
 import { isNotFound, type ApiResponse, type ApiContext } from '../api/api-transport.js';
 import { hasPodTerminated } from '../objects/pod-failure-reason.js';
-import { objectPath } from '../api/resource-paths.js';
+import { getObject } from '../object-requests.js';
 
 export interface LeaseHolderMonitorOptions extends ApiContext {
   watchProcess: ProcessExitWatcher;
@@ -57,9 +57,7 @@ export class LeaseHolderMonitor {
   }
 
   private async pod(name: string): Promise<ApiResponse> {
-    const { transport, namespace, retryMs } = this.options;
-    const path = objectPath('pods', namespace, name);
-    const response = await transport.request({ method: 'GET', path, timeoutMs: retryMs });
+    const response = await getObject(this.options, 'pods', name, this.options.retryMs);
     if (response.type === 'done') this.seen = name;
     return response;
   }

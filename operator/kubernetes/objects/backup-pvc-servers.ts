@@ -5,10 +5,11 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { nameOf, type Json, type StatefulSet } from '../api/api-objects.js';
 import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
-import type { DesiredObject } from './desired-objects.js';
+import { desiredObject, type DesiredObject } from './desired-objects.js';
 import { commonLabels, backupPvcServerPort as port } from './object-names.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
 import { containerSecurityContext, podSecurityContext } from './desired-pod.js';
+import { toEnvVars } from './backup-volume.js';
 
 export interface BackupPvcServer {
   /** Name of the StatefulSet and of the Service. */
@@ -28,10 +29,10 @@ export function mountedBackupPvc(set: StatefulSet): string | null {
 }
 
 /**
- * Returns the desired state of the servers that expose backup PVCs: one pod for each required server, and
- * zero for a running server that is no longer required.
+ * Returns the servers (pods that expose a backup PVC to the workers) to apply. Each required server gets one
+ * replica. A running server that is no longer required is scaled to zero.
  *
- * @param wanted - The PVC name of each required server, by server name.
+ * @param wanted - Maps the name of each required server to the name of its PVC.
  */
 export function requiredPvcServers(wanted: ReadonlyMap<string, string>, found: readonly StatefulSet[]) {
   const served = [...wanted].map(([name, claimName]): BackupPvcServer => ({ name, claimName, replicas: 1 }));
@@ -49,20 +50,10 @@ export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPv
   const metadata = ownedMetadata(cluster, name, labels);
   const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP' }];
   const template = { metadata: { labels }, spec: serverPod(cluster, served) };
+  const spec = { replicas, serviceName: name, selector: { matchLabels: labels }, template };
   return [
-    {
-      resource: 'services',
-      name,
-      body: { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: labels, ports } },
-    },
-    {
-      resource: 'statefulsets',
-      name,
-      body: {
-        ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata },
-        spec: { replicas, serviceName: name, selector: { matchLabels: labels }, template },
-      },
-    },
+    desiredObject('services', metadata, { selector: labels, ports }),
+    desiredObject('statefulsets', metadata, spec),
   ];
 }
 
@@ -81,7 +72,7 @@ function serverPod({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer
       {
         ...{ name: 'volume', image, imagePullPolicy },
         command: ['node', 'dist/node/backup/claim-program.js'],
-        env: Object.entries(variables).map(([variable, value]) => ({ name: variable, value })),
+        env: toEnvVars(variables),
         ports: [{ name: 'volume', containerPort: port, protocol: 'TCP' }],
         readinessProbe: { tcpSocket: { port: 'volume' }, periodSeconds: 5 },
         resources: { requests: { cpu: '10m', memory: '64Mi' } },

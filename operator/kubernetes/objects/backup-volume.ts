@@ -2,17 +2,12 @@
  * Converts the backup location in a KvorumCluster spec to a `TargetSpec`, and mounts the backup credentials
  * and decryption key into pods.
  */
-import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
+import type { V1EnvVar, V1SecretVolumeSource, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import { withEncryptionRecipients, type TargetSpec } from '../../../core/backup/target-spec.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import type { Json } from '../api/api-objects.js';
 import type { BackupLocation } from '../schemas/cluster-backup.js';
 import { backupPvcServerPort } from './object-names.js';
-
-const volume = 'backup-credentials';
-const directory = '/etc/kvorum/backup';
-const identityVolume = 'backup-identity';
-const identityDirectory = '/etc/kvorum/backup-identity';
 
 /** The volumes, mounts and environment variables to add to a pod. */
 export interface PodMounts {
@@ -21,11 +16,23 @@ export interface PodMounts {
   variables: Record<string, string>;
 }
 
+export const noMounts: PodMounts = { volumes: [], mounts: [], variables: {} };
+
+/** Returns a volume named `name` for a Secret, and its read-only mount at `mountPath`. */
+export function secretMounts(name: string, mountPath: string, secret: Json<V1SecretVolumeSource>) {
+  return { volumes: [{ name, secret }], mounts: [{ name, mountPath, readOnly: true }] };
+}
+
+/** Converts environment variables to the list form that a container spec uses. */
+export function toEnvVars(variables: Record<string, string>): Json<V1EnvVar>[] {
+  return Object.entries(variables).map(([name, value]) => ({ name, value }));
+}
+
 /**
- * Converts the location fields of `spec.backup` or `spec.restore` to a `TargetSpec`. Returns null if they
- * specify no location.
+ * Converts the backup location in `spec.backup` or `spec.restore` to a `TargetSpec`. Returns null if neither
+ * a bucket nor a PVC is specified.
  *
- * @param host - The host name of the pod that serves a PVC.
+ * @param host - The name of the Service through which workers access the PVC.
  */
 export function toTargetSpec(
   { s3, persistentVolumeClaim: claim }: BackupLocation,
@@ -43,13 +50,11 @@ export function toTargetSpec(
 
 /** Mounts the Secret with the backup credentials. If `secret` is '', the pod's own identity is used. */
 export function backupCredentialMounts(secret: string): PodMounts {
-  if (secret === '') return { volumes: [], mounts: [], variables: {} };
-  return {
-    // Optional, so that workers start without the Secret. Backups then report the missing credentials.
-    volumes: [{ name: volume, secret: { secretName: secret, optional: true } }],
-    mounts: [{ name: volume, mountPath: directory, readOnly: true }],
-    variables: { KVORUM_BACKUP_CREDENTIALS: directory },
-  };
+  if (secret === '') return noMounts;
+  const directory = '/etc/kvorum/backup';
+  // Optional, so that workers start without the Secret. Backups then report the missing credentials.
+  const mounts = secretMounts('backup-credentials', directory, { secretName: secret, optional: true });
+  return { ...mounts, variables: { KVORUM_BACKUP_CREDENTIALS: directory } };
 }
 
 /**
@@ -59,12 +64,10 @@ export function backupCredentialMounts(secret: string): PodMounts {
  * @param optional - Whether the Secret may be created or deleted while the pod runs.
  */
 export function decryptionKeyMounts(secret: string, optional = false): PodMounts {
-  if (secret === '') return { volumes: [], mounts: [], variables: {} };
+  if (secret === '') return noMounts;
+  const directory = '/etc/kvorum/backup-identity';
+  // Readable only by the pod's group, to which the process belongs.
   const source = { secretName: secret, defaultMode: 0o440, ...(optional ? { optional } : {}) };
-  return {
-    // Readable only by the pod's group, to which the process belongs.
-    volumes: [{ name: identityVolume, secret: source }],
-    mounts: [{ name: identityVolume, mountPath: identityDirectory, readOnly: true }],
-    variables: { [decryptionKeyVariable]: identityDirectory },
-  };
+  const variables = { [decryptionKeyVariable]: directory };
+  return { ...secretMounts('backup-identity', directory, source), variables };
 }

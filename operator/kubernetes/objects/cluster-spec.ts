@@ -11,12 +11,12 @@ import { parseDurationMs } from '../../../platform/configuration/setting.js';
 import {
   nameOf,
   uidOf,
+  isTerminating,
   type ApiObject,
   type Json,
   type OwnerReference,
   type Metadata,
 } from '../api/api-objects.js';
-import { kvorumGroup, kvorumVersion } from '../api/resource-paths.js';
 import {
   clusterSpec,
   clusterStatus,
@@ -28,6 +28,7 @@ import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
 import { objectNames, commonLabels } from './object-names.js';
 import { toRestoreSource } from './restore-source.js';
+import { kvorumApiVersion } from '../api/resource-paths.js';
 
 /** The spec of a KvorumCluster with all defaults applied. `schemas/cluster.ts` documents the fields. */
 export type ClusterSpec = ReturnType<typeof resolveSpec>;
@@ -49,7 +50,7 @@ export interface KvorumCluster {
   deleted: boolean;
   spec: ClusterSpec;
   problems: string[];
-  /** Whether any field of `spec.clients` is invalid. */
+  /** Whether `spec.clients` (the authentication and TLS settings) contains an invalid field. */
   hasInvalidClients: boolean;
   status: ClusterStatusFields;
 }
@@ -73,7 +74,7 @@ export function parseKvorumCluster(
     uid: uidOf(object),
     deploymentId,
     generation: object.metadata?.generation ?? 0,
-    deleted: object.metadata?.deletionTimestamp !== undefined,
+    deleted: isTerminating(object),
     spec,
     problems: [...parsed.problems, ...validateSpec(spec)],
     hasInvalidClients: parsed.isInvalid('clients'),
@@ -121,6 +122,10 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
 
 const nonEmpty = (text?: string) => (text === '' ? undefined : text);
 
+function resolveIssuer({ name, kind, group }: { name: string; kind?: string; group?: string }) {
+  return { name, kind: nonEmpty(kind) ?? 'Issuer', group: nonEmpty(group) ?? 'cert-manager.io' };
+}
+
 /**
  * Applies the defaults of `spec.clients`. An invalid field gets its most restrictive value, because the
  * access policy is published even if the spec is invalid.
@@ -133,25 +138,16 @@ function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<Cl
     /** The audit level; null to use the workers' default. */
     audit: isInvalid('clients.audit') ? 'all' : (clients.audit ?? null),
     /** The cert-manager issuer of the serving certificate; null to use the cluster's own CA. */
-    issuer:
-      issuer === undefined
-        ? null
-        : {
-            name: issuer.name,
-            kind: nonEmpty(issuer.kind) ?? 'Issuer',
-            group: nonEmpty(issuer.group) ?? 'cert-manager.io',
-          },
+    issuer: issuer === undefined ? null : resolveIssuer(issuer),
     certificateNames: clients.extraSANs ?? [],
     allowUnauthenticatedLoopback:
       allowUnauthenticatedLoopback ?? !isInvalid('clients.allowUnauthenticatedLoopback'),
   };
 }
 
-function resolveBackup(
-  { fields: { backup = {} }, isInvalid }: ParsedFields<ClusterSpecFields>,
-  name: string,
-) {
-  const { target = {}, credentials, encryption, logArchive: { interval, retention } = {} } = backup;
+function resolveBackup({ fields, isInvalid }: ParsedFields<ClusterSpecFields>, name: string) {
+  const { target = {}, credentials, encryption, logArchive } = fields.backup ?? {};
+  const { interval, retention } = logArchive ?? {};
   // Ignoring an invalid field could write backups in plaintext, or to another location.
   const isUsable = !isInvalid('backup.target') && !isInvalid('backup.encryption');
   const { logArchiveIntervalMs, logArchiveRetentionMs } = backupSettings;
@@ -195,44 +191,31 @@ function validateSpec(spec: ClusterSpec): string[] {
  */
 export function validateAgainstRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
   const { workers, replicationFactor: chosen } = cluster.spec;
-  const replicas = desiredReplicationFactor({ chosen, workers, before: ring?.replicationFactor ?? 0 });
+  const replicas = replicationFactorOf(cluster.spec, ring);
   if (chosen !== null || workers >= replicas) return cluster;
   const problem = `workers (${workers}) must be at least ${replicas}, which is the current replication factor`;
   return { ...cluster, problems: [...cluster.problems, problem] };
 }
 
-const scales: Record<string, number> = {
-  '': 1,
-  k: 1e3,
-  M: 1e6,
-  G: 1e9,
-  T: 1e12,
-  P: 1e15,
-  E: 1e18,
-  Ki: 2 ** 10,
-  Mi: 2 ** 20,
-  Gi: 2 ** 30,
-  Ti: 2 ** 40,
-  Pi: 2 ** 50,
-  Ei: 2 ** 60,
-};
+/** Returns the replication factor that the spec requests, given the current ring configuration, if any. */
+export function replicationFactorOf(spec: ClusterSpec, ring: RingRecord | null): number {
+  const { workers, replicationFactor: chosen } = spec;
+  return desiredReplicationFactor({ chosen, workers, before: ring?.replicationFactor ?? 0 });
+}
+
+const decimalSuffixes = ['', 'k', 'M', 'G', 'T', 'P', 'E'];
+const binarySuffixes = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei'];
 
 /** Parses a Kubernetes quantity such as `10Gi` into bytes. Returns null if it is invalid. */
 export function parseQuantity(text: string): number | null {
-  const parts = /^(\d+(?:\.\d+)?)([kMGTPE]|[KMGTPE]i)?$/.exec(text);
-  const scale = scales[parts?.[2] ?? ''];
-  return parts === null || scale === undefined ? null : Number(parts[1]) * scale;
+  const [, amount, suffix = ''] = /^(\d+(?:\.\d+)?)([kMGTPE]|[KMGTPE]i)?$/.exec(text) ?? [];
+  if (amount === undefined) return null;
+  const [base, suffixes] = suffix.endsWith('i') ? [1_024, binarySuffixes] : [1_000, decimalSuffixes];
+  return Number(amount) * base ** suffixes.indexOf(suffix);
 }
 
-export function ownerReference(cluster: Pick<KvorumCluster, 'name' | 'uid'>): OwnerReference {
-  const { name, uid } = cluster;
-  return {
-    apiVersion: `${kvorumGroup}/${kvorumVersion}`,
-    kind: 'KvorumCluster',
-    name,
-    uid,
-    controller: true,
-  };
+export function ownerReference({ name, uid }: Pick<KvorumCluster, 'name' | 'uid'>): OwnerReference {
+  return { apiVersion: kvorumApiVersion, kind: 'KvorumCluster', name, uid, controller: true };
 }
 
 /** Returns the metadata of an object that is garbage-collected with `cluster`. */

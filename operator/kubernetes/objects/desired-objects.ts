@@ -1,6 +1,6 @@
 /** Pure functions that build a cluster's desired Services, PodDisruptionBudget and StatefulSet. */
 import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernetes/client-node';
-import type { ApiObject, Json } from '../api/api-objects.js';
+import type { ApiObject, Json, Metadata } from '../api/api-objects.js';
 import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
 import type { RestoreSource } from './restore-source.js';
@@ -11,20 +11,29 @@ import { veleroExcludeLabels } from './velero.js';
 export interface DesiredObject {
   resource: Resource;
   name: string;
-  body: Json<V1Service | V1PodDisruptionBudget | V1StatefulSet>;
+  body: ApiObject & { spec?: Json<V1Service | V1PodDisruptionBudget | V1StatefulSet>['spec'] };
 }
 
-function objectHeader(
-  cluster: KvorumCluster,
-  apiVersion: string,
-  kind: string,
-  name: string,
-  labels: Readonly<Record<string, string>> = {},
-): ApiObject {
-  const metadata = ownedMetadata(cluster, name, { ...commonLabels(cluster.name, 'worker'), ...labels });
-  return { apiVersion, kind, metadata };
+const objectTypes = {
+  services: { apiVersion: 'v1', kind: 'Service' },
+  statefulsets: { apiVersion: 'apps/v1', kind: 'StatefulSet' },
+  poddisruptionbudgets: { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
+};
+
+export function desiredObject(
+  resource: keyof typeof objectTypes,
+  metadata: Metadata,
+  spec: DesiredObject['body']['spec'],
+): DesiredObject {
+  const body = { ...objectTypes[resource], metadata, spec };
+  return { resource, name: metadata.name ?? '', body };
 }
 
+function workerMetadata(cluster: KvorumCluster, name: string, labels: Record<string, string> = {}): Metadata {
+  return ownedMetadata(cluster, name, { ...commonLabels(cluster.name, 'worker'), ...labels });
+}
+
+const httpPort = { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' };
 /**
  * The Service's HTTPS port. It targets the same container port as HTTP, because workers distinguish TLS from
  * plaintext by the first bytes of a connection.
@@ -35,41 +44,20 @@ const httpsPort = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP
 export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
   const names = objectNames(cluster.name);
   const selector = workerSelector(cluster.name);
-  return [
-    {
-      resource: 'services',
-      name: names.workers,
-      body: {
-        ...objectHeader(cluster, 'v1', 'Service', names.workers),
-        spec: {
-          clusterIP: 'None',
-          // Workers must resolve each other before any of them is ready.
-          publishNotReadyAddresses: true,
-          selector,
-          ports: [
-            { name: 'http', port: 8_080, targetPort: 'http', protocol: 'TCP' },
-            { name: 'peer', port: 7_400, targetPort: 'peer', protocol: 'TCP' },
-            { name: 'ops', port: opsPort, targetPort: 'ops', protocol: 'TCP' },
-          ],
-        },
-      },
-    },
-    {
-      resource: 'services',
-      name: names.service,
-      body: {
-        ...objectHeader(cluster, 'v1', 'Service', names.service),
-        spec: {
-          type: 'ClusterIP',
-          selector,
-          ports: [
-            { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' },
-            ...(cluster.spec.tls === 'none' ? [] : [httpsPort]),
-          ],
-        },
-      },
-    },
-  ];
+  const headless = desiredObject('services', workerMetadata(cluster, names.workers), {
+    clusterIP: 'None',
+    // Workers must resolve each other before any of them is ready.
+    publishNotReadyAddresses: true,
+    selector,
+    ports: [
+      { name: 'http', port: 8_080, targetPort: 'http', protocol: 'TCP' },
+      { name: 'peer', port: 7_400, targetPort: 'peer', protocol: 'TCP' },
+      { name: 'ops', port: opsPort, targetPort: 'ops', protocol: 'TCP' },
+    ],
+  });
+  const ports = cluster.spec.tls === 'none' ? [httpPort] : [httpPort, httpsPort];
+  const spec = { type: 'ClusterIP', selector, ports };
+  return [headless, desiredObject('services', workerMetadata(cluster, names.service), spec)];
 }
 
 /**
@@ -78,19 +66,18 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
  */
 export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
   const { workers: name } = objectNames(cluster.name);
-  return {
-    resource: 'poddisruptionbudgets',
-    name,
-    body: {
-      ...objectHeader(cluster, 'policy/v1', 'PodDisruptionBudget', name),
-      // An unready pod provides no redundancy, so it may always be evicted.
-      spec: {
-        maxUnavailable,
-        selector: { matchLabels: workerSelector(cluster.name) },
-        unhealthyPodEvictionPolicy: 'AlwaysAllow',
-      },
-    },
-  };
+  return desiredObject('poddisruptionbudgets', workerMetadata(cluster, name), {
+    maxUnavailable,
+    selector: { matchLabels: workerSelector(cluster.name) },
+    // An unready pod provides no redundancy, so it may always be evicted.
+    unhealthyPodEvictionPolicy: 'AlwaysAllow',
+  });
+}
+
+/** Returns the spec of a PVC. An empty `className` selects the default StorageClass. */
+export function volumeClaimSpec(storage: string, className: string) {
+  const storageClass = className === '' ? {} : { storageClassName: className };
+  return { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, ...storageClass };
 }
 
 export interface StatefulSetInput {
@@ -109,36 +96,24 @@ export interface StatefulSetInput {
 
 export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInput): DesiredObject {
   const names = objectNames(cluster.name);
-  const { volumeSize, volumeClass } = input;
   const claimLabels = input.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
-  return {
-    resource: 'statefulsets',
-    name: names.workers,
-    body: {
-      ...objectHeader(cluster, 'apps/v1', 'StatefulSet', names.workers, veleroExcludeLabels),
-      spec: {
-        replicas: input.replicas,
-        serviceName: names.workers,
-        podManagementPolicy: 'Parallel',
-        // The operator, not the StatefulSet controller, decides when a pod is safe to restart.
-        updateStrategy: { type: 'OnDelete' },
-        persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
-        revisionHistoryLimit: 5,
-        selector: { matchLabels: workerSelector(cluster.name) },
-        template: desiredPod(cluster, input.restore),
-        volumeClaimTemplates: [
-          {
-            apiVersion: 'v1',
-            kind: 'PersistentVolumeClaim',
-            metadata: { name: dataVolume, labels: claimLabels },
-            spec: {
-              accessModes: ['ReadWriteOnce'],
-              resources: { requests: { storage: volumeSize } },
-              ...(volumeClass === '' ? {} : { storageClassName: volumeClass }),
-            },
-          },
-        ],
+  return desiredObject('statefulsets', workerMetadata(cluster, names.workers, veleroExcludeLabels), {
+    replicas: input.replicas,
+    serviceName: names.workers,
+    podManagementPolicy: 'Parallel',
+    // The operator, not the StatefulSet controller, decides when a pod is safe to restart.
+    updateStrategy: { type: 'OnDelete' },
+    persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
+    revisionHistoryLimit: 5,
+    selector: { matchLabels: workerSelector(cluster.name) },
+    template: desiredPod(cluster, input.restore),
+    volumeClaimTemplates: [
+      {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { name: dataVolume, labels: claimLabels },
+        spec: volumeClaimSpec(input.volumeSize, input.volumeClass),
       },
-    },
-  };
+    ],
+  });
 }

@@ -2,17 +2,17 @@
  * Builds the pod template of the workers. Any change to the template triggers a rolling restart of all
  * workers.
  */
-import type {
-  V1Container,
-  V1EnvVar,
-  V1PodSpec,
-  V1PodTemplateSpec,
-  V1VolumeMount,
-} from '@kubernetes/client-node';
+import type { V1Container, V1EnvVar, V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
-import { backupCredentialMounts, decryptionKeyMounts, type PodMounts } from './backup-volume.js';
+import {
+  backupCredentialMounts,
+  decryptionKeyMounts,
+  secretMounts,
+  toEnvVars,
+  type PodMounts,
+} from './backup-volume.js';
 import { clusterIdOf, type ClusterSpec, type KvorumCluster } from './cluster-spec.js';
 import {
   clientPort,
@@ -78,11 +78,7 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
     metadata: {
       // Without this label, Velero may back up the files in the pod's volumes regardless of the PVCs' labels.
       labels: { ...veleroExcludeLabels, ...pod.labels, ...commonLabels(name, 'worker') },
-      annotations: {
-        ...scrapeAnnotations,
-        ...pod.annotations,
-        ...secureDefaultsAnnotations,
-      },
+      annotations: { ...scrapeAnnotations, ...pod.annotations, ...secureDefaultsAnnotations },
     },
     spec: {
       automountServiceAccountToken: false,
@@ -91,16 +87,16 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
       securityContext: podSecurityContext,
       ...placement(name, spec),
       ...(spec.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: spec.imagePullSecrets }),
-      containers: [container(cluster, mounts, variables)],
+      containers: [container(cluster, { mounts, variables })],
       volumes: [{ name: 'tmp', emptyDir: {} }, ...parts.flatMap(({ volumes }) => volumes)],
     },
   };
 }
 
 /**
- * Returns the mounts for the Secret with the backup decryption key. When it is only needed to restore keys
- * into a running cluster, the Secret is optional, so that it can be created and deleted without restarting
- * pods.
+ * Returns the worker's mounts for the Secret with the backup decryption key. The Secret is required while a
+ * new cluster is restored from an encrypted backup. Otherwise only KvorumRestore objects need it, so it is
+ * optional and can be created and deleted without restarting pods.
  */
 function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreSource | null): PodMounts {
   const secret = restore?.identitySecret ?? '';
@@ -128,19 +124,11 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
       preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: notWithinZone }],
     },
   };
-  const lost = (key: string) => ({
-    key,
-    operator: 'Exists',
-    effect: 'NoExecute',
-    tolerationSeconds: nodeLossSeconds,
-  });
+  const toleration = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: nodeLossSeconds };
+  const nodeLossTaints = ['node.kubernetes.io/unreachable', 'node.kubernetes.io/not-ready'];
   return {
     topologySpreadConstraints: [overNodes],
-    tolerations: [
-      lost('node.kubernetes.io/unreachable'),
-      lost('node.kubernetes.io/not-ready'),
-      ...pod.tolerations,
-    ],
+    tolerations: [...nodeLossTaints.map((key) => ({ key, ...toleration })), ...pod.tolerations],
     ...(Object.keys(pod.nodeSelector).length === 0 ? {} : { nodeSelector: pod.nodeSelector }),
     ...(pod.priorityClassName === '' ? {} : { priorityClassName: pod.priorityClassName }),
     affinity: { ...overZones, ...pod.affinity },
@@ -149,8 +137,7 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
 
 function container(
   cluster: KvorumCluster,
-  mounts: Json<V1VolumeMount>[],
-  variables: Record<string, string>,
+  { mounts, variables }: Omit<PodMounts, 'volumes'>,
 ): Json<V1Container> {
   const { spec } = cluster;
   const probe = (path: string, periodSeconds: number, timeoutSeconds: number, failureThreshold: number) => ({
@@ -182,14 +169,8 @@ function container(
 
 /** Returns the worker's environment. `variables` are the additional ones for writing and reading backups. */
 function environment(cluster: KvorumCluster, variables: Record<string, string>): Json<V1EnvVar>[] {
-  const {
-    heartbeatIntervalMs,
-    heartbeatTimeoutMs,
-    maxConcurrentTransfers,
-    maxTransferRate,
-    readMode: reads,
-  } = cluster.spec;
-  const { allowedHosts, allowedOrigins } = cluster.spec;
+  const { heartbeatIntervalMs, heartbeatTimeoutMs, maxConcurrentTransfers, maxTransferRate } = cluster.spec;
+  const { readMode, allowedHosts, allowedOrigins } = cluster.spec;
   const values: Record<string, string> = {
     ...(cluster.deploymentId === '' ? {} : { KVORUM_DEPLOYMENT_ID: cluster.deploymentId }),
     KVORUM_CLUSTER_ID: clusterIdOf(cluster),
@@ -207,7 +188,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     KVORUM_HEARTBEAT_TIMEOUT: `${heartbeatTimeoutMs}ms`,
     KVORUM_MAX_CONCURRENT_TRANSFERS: String(maxConcurrentTransfers),
     KVORUM_MAX_TRANSFER_RATE: String(maxTransferRate),
-    ...(reads === 'lease' ? {} : { KVORUM_READ_MODE: reads }),
+    ...(readMode === 'lease' ? {} : { KVORUM_READ_MODE: readMode }),
     ...(allowedHosts.length === 0 ? {} : { KVORUM_ALLOWED_HOSTS: allowedHosts.join() }),
     ...(allowedOrigins.length === 0 ? {} : { KVORUM_ALLOWED_ORIGINS: allowedOrigins.join() }),
     ...variables,
@@ -215,7 +196,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
   };
   return [
     { name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
-    ...Object.entries(withDeprecatedVariables(values)).map(([name, value]) => ({ name, value })),
+    ...toEnvVars(withDeprecatedVariables(values)),
   ];
 }
 
@@ -225,8 +206,7 @@ function clientPortMounts(cluster: KvorumCluster): PodMounts {
   // The Secret may be created later or never. Workers poll for its files.
   const secret = { secretName: objectNames(cluster.name).tls, optional: true, defaultMode: 0o440 };
   return {
-    volumes: [{ name: 'tls', secret }],
-    mounts: [{ name: 'tls', mountPath: directory, readOnly: true }],
+    ...secretMounts('tls', directory, secret),
     variables: {
       // The access policy overrides this without a restart, and workers reject clients until it arrives.
       KVORUM_TLS: 'none',

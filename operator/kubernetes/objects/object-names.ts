@@ -1,36 +1,6 @@
 /** Names, labels and ports of a cluster's Kubernetes objects. */
 
-export interface ObjectNames {
-  cluster: string;
-  /**
-   * Name of the workers' StatefulSet, headless Service and PodDisruptionBudget. Pods are named
-   * `<workers>-<ordinal>`.
-   */
-  workers: string;
-  /** The Service for clients. */
-  service: string;
-  ring: string;
-  /** The ConfigMap with the last complete spec; see `saved-spec.ts`. */
-  specRecord: string;
-  lease: string;
-  /** The Secret with the cluster key. */
-  clusterKey: string;
-  /** The Secret with the serving certificate, and the cert-manager Certificate that requests it. */
-  tls: string;
-  /** The Secret with the cluster's own CA, if it has one. */
-  tlsAuthority: string;
-  /** The ConfigMap with the CA certificate that clients must trust. */
-  ca: string;
-  /** Name of the StatefulSet and Service that expose the backup PVC to the workers. */
-  backups: string;
-  /**
-   * Name of the StatefulSet and Service that expose the PVC from which a new cluster is restored, if that is
-   * not the backup PVC.
-   */
-  restored: string;
-  /** The Secret with the decryption key for backups. It is needed only during key restores. */
-  backupIdentity: string;
-}
+export type ObjectNames = ReturnType<typeof objectNames>;
 
 /**
  * Annotations that keep a cluster secure after a rollback to release 0.2.0, whose operator defaults to
@@ -54,20 +24,31 @@ export const opsPort = 8_082;
 /** Port of the server that exposes a backup PVC to the workers. */
 export const backupPvcServerPort = 7_410;
 
-export function objectNames(cluster: string): ObjectNames {
+/** Returns the names of the Kubernetes objects that belong to the KvorumCluster `cluster`. */
+export function objectNames(cluster: string) {
   return {
-    cluster,
+    /** The workers' StatefulSet, headless Service and PodDisruptionBudget. Pods are `<workers>-<ordinal>`. */
     workers: `${cluster}-worker`,
+    /** The Service for clients. */
     service: cluster,
+    /** The ConfigMap with the ring configuration. */
     ring: `${cluster}-ring`,
+    /** The ConfigMap with the last complete spec; see `saved-spec.ts`. */
     specRecord: `${cluster}-spec`,
     lease: `${cluster}-operator`,
+    /** The Secret with the cluster key. */
     clusterKey: `${cluster}-cluster-key`,
+    /** The Secret with the serving certificate, and the cert-manager Certificate that requests it. */
     tls: `${cluster}-tls`,
+    /** The Secret with the cluster's own CA, if it has one. */
     tlsAuthority: `${cluster}-tls-authority`,
+    /** The ConfigMap with the CA certificate that clients must trust. */
     ca: `${cluster}-ca`,
+    /** The StatefulSet and Service that expose the backup PVC to the workers. */
     backups: `${cluster}-backups`,
+    /** The StatefulSet and Service that expose the PVC in `spec.restore`, unless it is the backup PVC. */
     restored: `${cluster}-restored`,
+    /** The Secret with the decryption key for backups. It is needed only during key restores. */
     backupIdentity: `${cluster}-backup-identity`,
   };
 }

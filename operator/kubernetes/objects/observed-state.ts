@@ -1,19 +1,20 @@
 /**
  * The planner's input: the cluster's Kubernetes objects from the watch caches, and the controller's state.
  */
-import type {
-  ClusterStatus,
-  PartitionCounts,
-  WorkerStatus,
+import {
+  emptyPartitionCounts,
+  type ClusterStatus,
+  type PartitionCounts,
+  type WorkerStatus,
 } from '../../../core/control/status/cluster-status.js';
 import type { BackupSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import {
   isPodReady,
   isTerminating,
-  readyCondition,
   nameOf,
   uidOf,
+  findPodCondition,
   type Pod,
   type StatefulSet,
   type VolumeClaim,
@@ -35,9 +36,15 @@ export interface ObservedController {
 
 export interface ObservedState {
   cluster: KvorumCluster;
-  /** Whether reconciliation of the spec is suspended because an outdated CRD is installed. */
+  /**
+   * Whether the operator must not apply the spec, because the CRD is outdated or the saved copy of the spec
+   * is unreadable.
+   */
   isSuspended: boolean;
-  /** Paths of spec fields that an outdated CRD removed, and whose previous values stay in effect. */
+  /**
+   * Paths of the spec fields that an outdated CRD removed from the KvorumCluster. The operator keeps using
+   * their last known values.
+   */
   retainedFields: readonly string[];
   statefulSet: StatefulSet | null;
   pods: readonly Pod[];
@@ -138,7 +145,7 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
       pod,
       uid: pod === null ? '' : uidOf(pod),
       podReady: pod !== null && !terminating && isPodReady(pod),
-      markedNotReady: pod !== null && readyCondition(pod)?.reason === markedNotReadyReason,
+      markedNotReady: pod !== null && findPodCondition(pod, 'Ready')?.reason === markedNotReadyReason,
       terminating,
       outdated: pod === null || !revisionKnown ? null : revisionOf(pod) !== revision,
       worker: statusOf.get(id) ?? null,
@@ -154,15 +161,11 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
  * Returns the number of partitions in each health state, as reported to users. Partitions that are still
  * settling after a planned change count as fully replicated, because they have lost no redundancy.
  */
-export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts | undefined {
-  if (controller === null) return undefined;
-  const { settling, fullyReplicated, underReplicated, ...counts } = controller.status.partitions;
-  return {
-    ...counts,
-    fullyReplicated: fullyReplicated + settling,
-    underReplicated: underReplicated - settling,
-    settling: 0,
-  };
+export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts {
+  const counts = controller?.status.partitions ?? emptyPartitionCounts;
+  const fullyReplicated = counts.fullyReplicated + counts.settling;
+  const underReplicated = counts.underReplicated - counts.settling;
+  return { ...counts, fullyReplicated, underReplicated, settling: 0 };
 }
 
 function revisionOf(pod: Pod): string {

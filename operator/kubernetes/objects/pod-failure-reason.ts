@@ -1,5 +1,5 @@
 /** Diagnoses why a pod is not ready, based on its Kubernetes status. */
-import type { ContainerStatus, Pod } from '../api/api-objects.js';
+import { findPodCondition, type ContainerStatus, type Pod } from '../api/api-objects.js';
 import type { ObservedWorker } from './observed-state.js';
 
 /** Container waiting reasons that are part of a normal startup. */
@@ -14,7 +14,7 @@ export function podFailureReason({ pod, podReady }: ObservedWorker, wallMs: numb
     const reason = containerFailure(status);
     if (reason !== '') return reason;
   }
-  const scheduled = pod.status?.conditions?.find(({ type }) => type === 'PodScheduled');
+  const scheduled = findPodCondition(pod, 'PodScheduled');
   if (scheduled?.status === 'False')
     return `it cannot be scheduled: ${scheduled.message ?? scheduled.reason ?? ''}`;
   const ms = unreadyMs(pod, wallMs);
@@ -24,12 +24,9 @@ export function podFailureReason({ pod, podReady }: ObservedWorker, wallMs: numb
 /** Whether the kubelet reports that all of the pod's containers have terminated and none is running again. */
 export function hasPodTerminated({ status }: Pod): boolean {
   const containers = status?.containerStatuses ?? [];
-  return (
-    containers.length > 0 &&
-    containers.every(({ state, lastState }) => {
-      return state?.running === undefined && (state?.terminated ?? lastState?.terminated) !== undefined;
-    })
-  );
+  const hasTerminated = ({ state, lastState }: ContainerStatus) =>
+    state?.running === undefined && (state?.terminated ?? lastState?.terminated) !== undefined;
+  return containers.length > 0 && containers.every(hasTerminated);
 }
 
 function containerFailure({ state, lastState, restartCount }: ContainerStatus): string {
@@ -54,7 +51,7 @@ function firstLine(text: string): string {
  * pod may fail a probe only briefly.
  */
 function unreadyMs(pod: Pod, wallMs: number): number {
-  const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready');
+  const ready = findPodCondition(pod, 'Ready');
   const since = Date.parse(ready?.lastTransitionTime ?? pod.metadata?.creationTimestamp ?? '');
   return Number.isNaN(since) ? 0 : wallMs - since;
 }

@@ -9,7 +9,7 @@ import type { ClusterSpecFields } from '../schemas/cluster.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
 import { objectNames } from './object-names.js';
-import { isJsonObject } from './untrusted-fields.js';
+import { isJsonObject } from '../../../platform/access/field-validation.js';
 
 export interface RestoreSource {
   /** A `RestoreSpec` as JSON. */
@@ -25,10 +25,8 @@ export interface RestoreSource {
 /**
  * Returns the backup location and Secrets that `spec.restore` specifies, or null if it specifies no backup.
  */
-export function toRestoreSource(
-  { restore = {}, backup }: ClusterSpecFields,
-  cluster: string,
-): RestoreSource | null {
+export function toRestoreSource(spec: ClusterSpecFields, cluster: string): RestoreSource | null {
+  const { restore = {}, backup } = spec;
   const { source = {}, credentials, decryptionKey, sourceCluster = '', backupID = '', targetTime } = restore;
   const claimName = source.persistentVolumeClaim?.claimName ?? '';
   // If backups are written to the same PVC, one pod serves both.

@@ -1,24 +1,27 @@
 /**
- * Detects and compensates for pruning of a KvorumCluster.
+ * Detects when an outdated CRD has pruned (removed) spec fields of a KvorumCluster, and restores them from a
+ * saved copy of the last complete spec.
  *
  * While an older CRD is installed, the API server omits newer fields from every response, and any write
- * removes them permanently. Neither changes the generation. To distinguish pruning from an edit, the operator
- * writes a marker, `status.schema.revisionN`, which only CRDs of revision N or later define. The marker is
- * pruned whenever spec fields are, so an object that has it is complete.
+ * removes them permanently. Neither changes `metadata.generation`. To distinguish pruning from a user's edit,
+ * the operator writes a schema marker: the status field `status.schema.revisionN`, which only CRDs of
+ * revision N or later define. A CRD that prunes spec fields also prunes the marker, so an object that has the
+ * marker is complete.
  *
- * The record holds the last complete spec. It supplies the fields that an object without the marker lacks.
- * Its ConfigMap may be writable by users who cannot write the KvorumCluster, so the record adds fields to an
- * object with the marker only if `status.schema.pruned` confirms that some were lost.
+ * The saved copy (`record` in this module) supplies the fields that an object without the marker lacks. Users
+ * who cannot write the KvorumCluster may be able to write the copy's ConfigMap. For an object with the
+ * marker, the copy therefore adds fields only if `status.schema.pruned` confirms that some were lost.
  */
 import { uidOf, type ApiObject } from '../api/api-objects.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
-import { asObject, isJsonObject, limitDepth, type Fields } from './untrusted-fields.js';
+import { isJsonObject } from '../../../platform/access/field-validation.js';
+import { asObject, limitDepth, type Fields } from './untrusted-fields.js';
 
 export interface SavedClusterSpec {
   /** The UID of the KvorumCluster that `spec` was read from. */
   uid: string;
   generation: number;
-  /** The CRD schema revision in the object's status marker at the time when the spec was saved. */
+  /** The operator's CRD schema revision at the time when the spec was saved. */
   revision: number;
   spec: Fields;
   /**
@@ -51,13 +54,10 @@ const neverRetained = new Set([
 ]);
 
 /**
- * Returns the status marker that shows that a KvorumCluster was compared with its saved spec (`record`) under
- * the CRD schema revision `revision`.
+ * Returns the `status.schema` field of a KvorumCluster. It contains the schema marker (a field that CRDs
+ * older than `revision` remove), and whether spec fields are being supplied from the saved spec `record`.
  */
-export function schemaMarker(
-  revision: number,
-  record: SavedClusterSpec,
-): { schema: Record<string, boolean> } {
+export function schemaMarker(revision: number, record: SavedClusterSpec) {
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
 }
 
@@ -69,7 +69,10 @@ function statusOf(object: ApiObject): Fields {
   return asObject(asObject(object).status);
 }
 
-/** Returns the values in the saved spec that an outdated CRD may have removed from `object`, by path. */
+/**
+ * Returns the spec fields that an outdated CRD may have removed from `object`. The result maps each field's
+ * path to its value in the saved spec `record`.
+ */
 function possiblyPruned(record: SavedClusterSpec, object: ApiObject, revision: number): Fields {
   const { schema, observedGeneration } = statusOf(object);
   if (hasSchemaMarker(object, revision) || hasSchemaMarker(object, record.revision))
@@ -85,12 +88,12 @@ function possiblyPruned(record: SavedClusterSpec, object: ApiObject, revision: n
  * @param revision - The CRD schema revision of this operator.
  */
 export function updateSavedSpec(
-  previous: SavedClusterSpec,
+  saved: SavedClusterSpec,
   object: ApiObject,
   revision: number,
 ): SavedClusterSpec {
   const spec = specOf(object);
-  const record = previous.uid === uidOf(object) ? previous : emptySavedSpec;
+  const record = saved.uid === uidOf(object) ? saved : emptySavedSpec;
   const retained = Object.fromEntries(
     Object.entries(possiblyPruned(record, object, revision)).filter(([path]) => isMissing(spec, path)),
   );
@@ -100,8 +103,10 @@ export function updateSavedSpec(
 }
 
 /**
- * Returns the spec of `object`, with the fields that an outdated CRD removed filled in from `record`.
- * `record` must already have been updated with `object`.
+ * Returns the spec of the KvorumCluster `object`, with any fields that an outdated CRD removed filled in from
+ * the saved spec.
+ *
+ * @param record - The saved spec, as returned by {@link updateSavedSpec} for this `object`.
  */
 export function effectiveSpec(record: SavedClusterSpec, object: ApiObject): Fields {
   // Prefer the recorded copy of an unchanged spec: an older CRD also adds its own defaults.
@@ -115,28 +120,24 @@ export function effectiveSpec(record: SavedClusterSpec, object: ApiObject): Fiel
 }
 
 /**
- * Returns the spec of `object` with deprecated field names replaced, so that switching a field to its other
- * name is not mistaken for its removal by an outdated CRD.
+ * Returns the spec of a KvorumCluster with deprecated field names replaced by current ones. Otherwise, a
+ * user's switch between the two names would look as if an outdated CRD had removed the field.
  */
 function specOf(object: ApiObject): Fields {
   return withCurrentNames('kvorumclusters', object).spec;
 }
 
 /**
- * Returns the fields of `complete` that `spec` lacks. Only two levels are compared, because deeper fields can
- * be mutually exclusive alternatives, such as the kinds of backup target.
+ * Returns the fields that the saved spec `complete` has and `spec` lacks, by path. Only the top two levels
+ * are compared, because deeper fields can be mutually exclusive, such as `s3` and `persistentVolumeClaim`.
  */
 function missingFields(complete: Fields, spec: Fields): Fields {
-  const candidates = Object.entries(complete).flatMap(([name, value]): [string, unknown][] => [
-    [name, value],
-    ...Object.entries(asObject(value)).map(([member, inner]): [string, unknown] => [
-      `${name}.${member}`,
-      inner,
-    ]),
-  ]);
-  return Object.fromEntries(
-    candidates.filter(([path]) => isMissing(spec, path) && !isMissing(complete, path)),
-  );
+  const candidates = Object.entries(complete).flatMap(([name, value]) => {
+    const members = Object.entries(asObject(value)).map(([key, inner]) => [`${name}.${key}`, inner] as const);
+    return [[name, value] as const, ...members];
+  });
+  const missing = candidates.filter(([path]) => isMissing(spec, path) && !isMissing(complete, path));
+  return Object.fromEntries(missing);
 }
 
 /** Returns whether the field is absent although its parent is present. */

@@ -3,11 +3,9 @@
  * was built for, so no field is assumed to have the type that the schema specifies.
  */
 
-export type Fields = Record<string, unknown>;
+import { isJsonObject } from '../../../platform/access/field-validation.js';
 
-export function isJsonObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
+export type Fields = Record<string, unknown>;
 
 /** Returns `value` if it is a JSON object, and an empty object otherwise. */
 export function asObject(value: unknown): Fields {

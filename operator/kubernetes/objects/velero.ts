@@ -6,12 +6,19 @@
  * therefore recreated from the KvorumCluster, and the data is restored from a Kvorum backup.
  */
 import type { ApiObject } from '../api/api-objects.js';
+import { commonLabels } from './object-names.js';
+import { asObject } from './untrusted-fields.js';
 
 const excludedLabel = 'velero.io/exclude-from-backup';
 const restoredLabel = 'velero.io/restore-name';
 
 /** Labels that exclude an object from Velero backups. */
 export const veleroExcludeLabels: Readonly<Record<string, string>> = { [excludedLabel]: 'true' };
+
+/** Returns the labels of the operator's own Lease and ConfigMaps, which Velero must not back up. */
+export function operatorLabels(cluster: string): Record<string, string> {
+  return { ...commonLabels(cluster, 'operator'), ...veleroExcludeLabels };
+}
 
 /** Whether the object has the exclusion label, with any value. A value set by the user is left unchanged. */
 export function hasVeleroExcludeLabel({ metadata }: ApiObject): boolean {
@@ -28,6 +35,6 @@ export const restoredByVeleroMessage =
  * old ones.
  */
 export function isRestoredByVelero(object: ApiObject): boolean {
-  const { phase } = ((object as { status?: unknown }).status ?? {}) as { phase?: unknown };
+  const { phase } = asObject(asObject(object).status);
   return object.metadata?.labels?.[restoredLabel] !== undefined && phase === undefined;
 }

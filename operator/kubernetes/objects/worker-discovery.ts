@@ -2,12 +2,12 @@
  * Builds the controller's list of expected workers and their addresses. It uses pod IPs instead of DNS names:
  * Kubernetes reports the IP of a recreated pod within a second, while DNS caches keep returning the old one.
  */
-import { desiredReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
 import type { ObservedCluster, ObservedState } from './observed-state.js';
+import { replicationFactorOf } from './cluster-spec.js';
 
 /** The desired state of a worker: stay, restart or be removed. */
 export type DesiredWorkerState = ExpectedWorker['desiredState'];
@@ -29,16 +29,9 @@ export function expectedWorkers(
     const known: Member | undefined = members[id];
     const host =
       pod?.status?.podIP ?? known?.host ?? `${id}.${view.names.workers}.${observation.cluster.namespace}`;
-    return {
-      id,
-      host,
-      peerPort,
-      clientPort,
-      isSecure,
-      zone: zoneOf(pod) ?? known?.zone ?? '',
-      ready: worker?.podReady ?? false,
-      desiredState: desiredStates.get(id) ?? 'stay',
-    };
+    const zone = zoneOf(pod) ?? known?.zone ?? '';
+    const desiredState = desiredStates.get(id) ?? 'stay';
+    return { id, host, peerPort, clientPort, isSecure, zone, ready: worker?.podReady ?? false, desiredState };
   });
 }
 
@@ -47,20 +40,11 @@ export function expectedWorkers(
  * is the node's zone if there are at least as many zones as replicas. Otherwise it is the node, because two
  * replicas on one node would be worse than two in one zone.
  */
-function createZoneResolver({
-  zones,
-  cluster,
-  controller,
-}: ObservedState): (pod: Pod | null) => string | null {
+function createZoneResolver({ zones, cluster, controller }: ObservedState) {
   const distinct = new Set([...(zones?.values() ?? [])].filter((zone) => zone !== ''));
-  const { replicationFactor: chosen, workers } = cluster.spec;
-  const replicas = desiredReplicationFactor({
-    chosen,
-    workers,
-    before: controller?.ring?.replicationFactor ?? 0,
-  });
+  const replicas = replicationFactorOf(cluster.spec, controller?.ring ?? null);
   const byZone = distinct.size >= Math.max(2, replicas);
-  return (pod) => {
+  return (pod: Pod | null): string | null => {
     const node = pod?.spec?.nodeName ?? '';
     if (node === '') return null;
     const zone = byZone ? (zones?.get(node) ?? '') : '';

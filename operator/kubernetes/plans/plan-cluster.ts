@@ -82,18 +82,18 @@ export function planCluster(observation: ObservedState): ClusterPlan {
 }
 
 /**
- * Returns the PodDisruptionBudget to apply, if any. It allows one eviction, or none while partitions are
- * under-replicated, which makes node drains wait. It is updated even while other changes are frozen;
- * otherwise evictions would stay blocked after recovery.
+ * Returns the workers' PodDisruptionBudget to apply, if any. The budget allows one eviction while all
+ * partitions are fully replicated and none otherwise, which makes node drains wait.
+ *
+ * @param frozen - Whether other changes are withheld, for example by `spec.paused`. An existing budget is
+ *   still updated, so that evictions do not stay blocked after the cluster has recovered.
  */
-function planDisruptionBudget(
-  { cluster, controller, statefulSet }: ObservedState,
-  frozen: boolean,
-): DesiredObject[] {
+function planDisruptionBudget(observation: ObservedState, frozen: boolean): DesiredObject[] {
+  const { cluster, controller, statefulSet } = observation;
   if (statefulSet === null) return frozen ? [] : [desiredPodDisruptionBudget(cluster, 1)];
   const counts = reportedPartitionCounts(controller);
   // Leave the budget unchanged while the replication state is unknown.
-  if (controller?.settled !== true || counts === undefined || counts.total === 0) return [];
+  if (controller?.settled !== true || counts.total === 0) return [];
   return [desiredPodDisruptionBudget(cluster, counts.fullyReplicated === counts.total ? 1 : 0)];
 }
 
@@ -119,9 +119,9 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
 }
 
 /**
- * Decides whether the worker pods get access to the backup named in `spec.restore`, which they need only
- * until the cluster has been created. While it is unknown whether it has been created, the pod template is
- * left unchanged, because each change restarts all pods.
+ * Returns the backup source from `spec.restore` if the worker pods need access to it, and otherwise null.
+ * They need it only until the ring configuration exists. While the operator does not know whether it exists,
+ * the pods keep their current access, because any change to the pod template restarts all of them.
  */
 export function planRestore({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
   const { restore } = cluster.spec;

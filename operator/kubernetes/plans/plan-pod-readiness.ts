@@ -15,10 +15,8 @@ export interface PodNotReadyUpdate {
   conditions: Condition[];
 }
 
-export function planNotReadyPods(
-  { controller, wallMs }: ObservedState,
-  view: ObservedCluster,
-): PodNotReadyUpdate[] {
+export function planNotReadyPods(observation: ObservedState, view: ObservedCluster): PodNotReadyUpdate[] {
+  const { controller, wallMs } = observation;
   if (controller?.settled !== true || controller.ring === null) return [];
   const reached = view.workers.filter(({ worker }) => worker !== null && isReached(worker.state));
   // If fewer than half of the workers are reachable, the operator itself is probably the one that is
@@ -26,13 +24,12 @@ export function planNotReadyPods(
   if (2 * reached.length < view.workers.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
     if (pod === null || !podReady || worker?.state !== 'unreachable') return [];
-    const lastTransitionTime = formatTime(wallMs);
     const lost: Condition = {
       type: 'Ready',
       status: 'False',
       reason: markedNotReadyReason,
       message: 'The Kvorum operator cannot reach this worker',
-      lastTransitionTime,
+      lastTransitionTime: formatTime(wallMs),
     };
     const conditions = (pod.status?.conditions ?? []).map((condition) =>
       condition.type === 'Ready' ? { ...condition, ...lost } : condition,

@@ -22,9 +22,9 @@ import {
   type ObservedWorker,
 } from '../objects/observed-state.js';
 
+/** A write that advances a rolling restart: selecting or deselecting the pod to restart, or deleting a pod. */
 export type RolloutStep =
-  | { type: 'mark'; mark: RestartTarget; id: WorkerId }
-  | { type: 'unmark'; mark: RestartTarget }
+  | { type: 'select' | 'deselect'; target: RestartTarget }
   | { type: 'deletePod'; id: WorkerId; uid: string; resourceVersion: string; reason: string };
 
 export interface RolloutPlan {
@@ -45,24 +45,24 @@ export function planRollout(
   view: ObservedCluster,
   leaving: readonly WorkerId[],
 ): RolloutPlan {
-  const members = view.workers.filter(({ ordinal }) => ordinal < view.currentReplicas);
+  const members = membersOf(view);
   const outdated = members.filter((worker) => worker.outdated === true).map(({ id }) => id);
+  const steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletePodStep);
   const plan: RolloutPlan = {
     restarting: null,
     shouldHandOver: false,
-    steps: [],
+    steps,
     outdated,
     waitingFor: '',
     stuck: false,
   };
-  const mark = parseRestartAnnotation(observation.statefulSet);
-  plan.steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletePodStep);
-  if (mark !== null) continueRestart(mark, view, members, plan);
-  else if (outdated.length > 0) chooseNext(view, members, leaving, plan);
+  const target = parseRestartAnnotation(observation.statefulSet);
+  if (target !== null) continueRestart(target, view, plan);
+  else if (outdated.length > 0) chooseNext(view, leaving, plan);
   const broken = members.find(
     (worker) => worker.outdated === false && podFailureReason(worker, observation.wallMs) !== '',
   );
-  if (broken !== undefined && (outdated.length > 0 || mark !== null)) {
+  if (broken !== undefined && (outdated.length > 0 || target !== null)) {
     plan.stuck = plan.steps.length === 0;
     const reason = podFailureReason(broken, observation.wallMs);
     plan.waitingFor = `${broken.id} is failing after the update: ${reason}`;
@@ -70,19 +70,19 @@ export function planRollout(
   return plan;
 }
 
-function continueRestart(
-  mark: RestartTarget,
-  view: ObservedCluster,
-  members: readonly ObservedWorker[],
-  plan: RolloutPlan,
-): void {
-  const worker = members.find(({ id }) => id === mark.pod);
+/** Returns the workers whose pods the StatefulSet currently requests. */
+function membersOf({ workers, currentReplicas }: ObservedCluster): ObservedWorker[] {
+  return workers.filter(({ ordinal }) => ordinal < currentReplicas);
+}
+
+function continueRestart(target: RestartTarget, view: ObservedCluster, plan: RolloutPlan): void {
+  const worker = membersOf(view).find(({ id }) => id === target.pod);
   if (worker === undefined) {
-    plan.steps.push({ type: 'unmark', mark });
+    plan.steps.push({ type: 'deselect', target });
     return;
   }
   plan.restarting = worker.id;
-  if (worker.uid === mark.uid) return planPodDeletion(mark, worker, view, members, plan);
+  if (worker.uid === target.uid) return planPodDeletion(worker, view, plan);
   if (worker.pod === null || worker.terminating) {
     plan.waitingFor = `the pod ${worker.id} to be recreated`;
     return;
@@ -90,29 +90,23 @@ function continueRestart(
   if (worker.outdated === true && !worker.podReady) {
     plan.waitingFor = `${worker.id} to be restarted again`;
     if (isDown(worker)) return;
-    plan.steps.push({ type: 'mark', mark: { pod: worker.id, uid: worker.uid }, id: worker.id });
+    plan.steps.push({ type: 'select', target: { pod: worker.id, uid: worker.uid } });
     return;
   }
-  const blocker = findHealthBlocker(view, members);
-  if (blocker === '') plan.steps.push({ type: 'unmark', mark });
+  const blocker = findHealthBlocker(view);
+  if (blocker === '') plan.steps.push({ type: 'deselect', target });
   else plan.waitingFor = blocker;
 }
 
 /** Plans the next step while the pod selected for the restart still exists. */
-function planPodDeletion(
-  mark: RestartTarget,
-  worker: ObservedWorker,
-  view: ObservedCluster,
-  members: readonly ObservedWorker[],
-  plan: RolloutPlan,
-): void {
+function planPodDeletion(worker: ObservedWorker, view: ObservedCluster, plan: RolloutPlan): void {
   if (worker.terminating) {
     plan.shouldHandOver = true;
     plan.waitingFor = `${worker.id} to terminate`;
     return;
   }
   if (worker.outdated === false) {
-    plan.steps.push({ type: 'unmark', mark });
+    plan.steps.push({ type: 'deselect', target: { pod: worker.id, uid: worker.uid } });
     plan.restarting = null;
     return;
   }
@@ -121,25 +115,19 @@ function planPodDeletion(
     plan.waitingFor = 'the StatefulSet to observe its updated template';
     return;
   }
-  const blocker = isDown(worker) ? '' : findDeletionBlocker(worker, view, members);
+  const blocker = isDown(worker) ? '' : findDeletionBlocker(worker, view);
   plan.waitingFor = blocker === '' ? `${worker.id} to be restarted` : blocker;
   if (blocker === '' && !isDown(worker)) plan.steps.push(deletePodStep(worker));
 }
 
-function chooseNext(
-  view: ObservedCluster,
-  members: readonly ObservedWorker[],
-  leaving: readonly WorkerId[],
-  plan: RolloutPlan,
-): void {
-  const candidates = members.filter(
+function chooseNext(view: ObservedCluster, leaving: readonly WorkerId[], plan: RolloutPlan): void {
+  const candidates = membersOf(view).filter(
     (worker) => worker.outdated === true && !worker.terminating && !leaving.includes(worker.id),
   );
   const unready = candidates.find(
-    (worker) =>
-      !worker.podReady && !isDown(worker) && findHealthBlocker(view, without(worker, members)) === '',
+    (worker) => !worker.podReady && !isDown(worker) && findHealthBlocker(view, worker) === '',
   );
-  const blocker = unready === undefined ? findHealthBlocker(view, members) : '';
+  const blocker = unready === undefined ? findHealthBlocker(view) : '';
   if (blocker !== '' || leaving.length > 0) {
     plan.waitingFor = blocker === '' ? `${leaving.join(', ')} to be drained` : blocker;
     return;
@@ -150,15 +138,11 @@ function chooseNext(
   if (next === undefined) return;
   plan.restarting = next.id;
   plan.waitingFor = `${next.id} to hand over its primaries`;
-  plan.steps.push({ type: 'mark', mark: { pod: next.id, uid: next.uid }, id: next.id });
+  plan.steps.push({ type: 'select', target: { pod: next.id, uid: next.uid } });
 }
 
 function compareRestartOrder(a: ObservedWorker, b: ObservedWorker): number {
   return (a.worker?.primaries ?? 0) - (b.worker?.primaries ?? 0) || b.ordinal - a.ordinal;
-}
-
-function without(worker: ObservedWorker, members: readonly ObservedWorker[]): ObservedWorker[] {
-  return members.filter(({ id }) => id !== worker.id);
 }
 
 function deletePodStep(worker: ObservedWorker): RolloutStep {
@@ -171,28 +155,25 @@ function deletePodStep(worker: ObservedWorker): RolloutStep {
  * Whether both the controller and the kubelet report the worker as down, in which case deleting its pod is
  * safe.
  */
-function isDown({ podReady, markedNotReady: withdrawn, terminating, worker }: ObservedWorker): boolean {
-  if (podReady || withdrawn || terminating) return false;
+function isDown({ podReady, markedNotReady, terminating, worker }: ObservedWorker): boolean {
+  if (podReady || markedNotReady || terminating) return false;
   return worker === null || worker.state === 'unreachable' || worker.state === 'starting';
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */
-function findDeletionBlocker(
-  worker: ObservedWorker,
-  view: ObservedCluster,
-  members: readonly ObservedWorker[],
-): string {
-  const blocker = findHealthBlocker(view, without(worker, members));
+function findDeletionBlocker(worker: ObservedWorker, view: ObservedCluster): string {
+  const blocker = findHealthBlocker(view, worker);
   if (blocker !== '') return blocker;
   const primaries = worker.worker?.primaries ?? 0;
   return primaries === 0 ? '' : `${worker.id} to hand over ${primaries} primaries`;
 }
 
 /**
- * Returns a description of the first health check that `workers` fail, or '' if all are healthy. Running an
- * outdated pod template does not count as a failure.
+ * Returns a description of the first health check that the workers other than `except` fail, or '' if all are
+ * healthy. Running an outdated pod template does not count as a failure.
  */
-function findHealthBlocker(view: ObservedCluster, workers: readonly ObservedWorker[]): string {
+function findHealthBlocker(view: ObservedCluster, except?: ObservedWorker): string {
+  const workers = membersOf(view).filter(({ id }) => id !== except?.id);
   for (const { id, pod, podReady, terminating } of workers) {
     if (pod === null) return `the pod ${id} to be created`;
     if (terminating) return `${id} to terminate`;

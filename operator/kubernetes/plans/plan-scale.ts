@@ -5,12 +5,7 @@
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
 import { dataVolume, ordinalOf, workerName } from '../objects/object-names.js';
-import {
-  replicaHostOrdinals,
-  observeCluster,
-  type ObservedCluster,
-  type ObservedState,
-} from '../objects/observed-state.js';
+import { replicaHostOrdinals, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
 
 export interface ScalePlan {
   /** The desired number of workers; never less than the replication factor. */
@@ -24,10 +19,7 @@ export interface ScalePlan {
   leaving: WorkerId[];
 }
 
-export function planScale(
-  observation: ObservedState,
-  view: ObservedCluster = observeCluster(observation),
-): ScalePlan {
+export function planScale(observation: ObservedState, view: ObservedCluster): ScalePlan {
   const { cluster, controller, statefulSet } = observation;
   const { names, currentReplicas } = view;
   const wanted = Math.max(cluster.spec.workers, controller?.ring?.replicationFactor ?? 1);

@@ -2,32 +2,22 @@
  * Builds the status of a KvorumCluster: a phase, a message that describes what it is waiting for, and
  * conditions. Everything except the conditions' transition times is derived from the current observation.
  */
-import { emptyPartitionCounts, type PartitionCounts } from '../../../core/control/status/cluster-status.js';
-import type { Condition } from '../api/api-objects.js';
-import type { KvorumCluster } from '../objects/cluster-spec.js';
-import { summarizeStatus, type StatusSummary, type StatusSummaryInput } from './status-conditions.js';
+import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
+import { buildCondition, type Condition } from '../api/api-objects.js';
+import { summarizeStatus, type StatusSummaryInput } from './status-conditions.js';
 import { reportedPartitionCounts } from '../objects/observed-state.js';
 import { formatLabelSelector, workerSelector } from '../objects/object-names.js';
 import { asObject, limitDepth } from '../objects/untrusted-fields.js';
-import { formatTime } from '../../timestamps.js';
+import type { ClusterStatusFields } from '../schemas/cluster.js';
 
 /**
- * The partition counts that the CRD defines for the status. The API server would drop any other field, and
- * the operator would then rewrite the status endlessly.
+ * The partition counts in `status.partitions` of a KvorumCluster. Counts that the CRD does not define are
+ * omitted: the API server would drop them, and the operator would then rewrite the status endlessly.
  */
 type ReportedCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
 
-export interface KvorumClusterStatus {
-  observedGeneration: number;
-  phase: string;
-  message: string;
-  ready: string;
-  replicated: string;
-  replicas: number;
-  readyWorkers: number;
-  selector: string;
-  image: string;
-  ringVersion: number;
+/** The fields of a KvorumCluster status that {@link planStatus} produces. `schemas/cluster.ts` describes them. */
+export interface KvorumClusterStatus extends Required<Omit<ClusterStatusFields, 'access' | 'schema'>> {
   partitions: ReportedCounts;
   conditions: Required<Condition>[];
 }
@@ -43,45 +33,33 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
     controller?.settled !== true && cluster.problems.length === 0 && observation.keyProblem === '';
   if (isUnsettled && cluster.status.phase !== undefined) return null;
   const summary = summarizeStatus(input);
-  const readyWorkers = view.workers.filter(
-    ({ podReady, ordinal }) => podReady && ordinal < scale.wanted,
-  ).length;
-  const partitions = partitionsOf(input);
+  const ready = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted);
+  const { total, fullyReplicated, underReplicated, withoutQuorum, moving } =
+    reportedPartitionCounts(controller);
+  const partitions = {
+    total: total || cluster.spec.partitions,
+    fullyReplicated,
+    underReplicated,
+    withoutQuorum,
+    moving,
+  };
+  const observedGeneration = cluster.generation;
   return {
-    observedGeneration: cluster.generation,
+    observedGeneration,
     phase: summary.phase,
     message: summary.message,
-    ready: `${readyWorkers}/${scale.wanted}`,
+    ready: `${ready.length}/${scale.wanted}`,
     replicated: `${partitions.fullyReplicated}/${partitions.total}`,
     replicas: view.workers.filter(({ pod, terminating }) => pod !== null && !terminating).length,
-    readyWorkers,
+    readyWorkers: ready.length,
     selector: formatLabelSelector(workerSelector(cluster.name)),
     image: cluster.spec.image,
     ringVersion: controller?.status.ringVersion ?? 0,
     partitions,
-    conditions: conditionsOf(cluster, summary, observation.wallMs),
+    conditions: summary.conditions.map((condition) =>
+      buildCondition({ ...condition, observedGeneration }, cluster.status.conditions, observation.wallMs),
+    ),
   };
-}
-
-function partitionsOf({ observation }: StatusSummaryInput): ReportedCounts {
-  const { cluster, controller } = observation;
-  const {
-    settling: _settling,
-    lowReplicationFactor: _lowReplicationFactor,
-    ...counts
-  } = reportedPartitionCounts(controller) ?? emptyPartitionCounts;
-  return { ...counts, total: counts.total === 0 ? cluster.spec.partitions : counts.total };
-}
-
-function conditionsOf(cluster: KvorumCluster, summary: StatusSummary, wallMs: number): Required<Condition>[] {
-  const before = cluster.status.conditions ?? [];
-  const now = formatTime(wallMs);
-  return summary.conditions.map(({ type, status, reason, message }) => {
-    const known = before.find((condition) => condition.type === type);
-    const since = known?.status === status ? known.lastTransitionTime : undefined;
-    const { generation: observedGeneration } = cluster;
-    return { type, status, reason, message, observedGeneration, lastTransitionTime: since ?? now };
-  });
 }
 
 /** Whether two statuses are equal, ignoring the order of their fields. */

@@ -46,11 +46,9 @@ function requestOf(claim: VolumeClaim): string {
 
 /** Returns the names of the PVCs whose requested expansion has not completed. */
 export function expandingPvcs({ claims }: ObservedState): string[] {
-  return claims
-    .filter((claim) => {
-      const requested = parseQuantity(requestOf(claim));
-      const capacity = parseQuantity(claim.status?.capacity?.storage ?? '');
-      return requested !== null && capacity !== null && capacity < requested;
-    })
-    .map(nameOf);
+  const isExpanding = (claim: VolumeClaim) => {
+    const capacity = parseQuantity(claim.status?.capacity?.storage ?? '') ?? Infinity;
+    return capacity < (parseQuantity(requestOf(claim)) ?? 0);
+  };
+  return claims.filter(isExpanding).map(nameOf);
 }

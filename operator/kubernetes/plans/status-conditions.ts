@@ -2,7 +2,6 @@
  * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
  * urgent state, and each condition has its own message.
  */
-import { emptyPartitionCounts, type PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
   reportedPartitionCounts,
@@ -13,7 +12,7 @@ import {
 import { requiresClusterKey } from '../objects/cluster-key-volume.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import type { ScalePlan } from './plan-scale.js';
-import { findClientSecurityRisk } from './client-security-status.js';
+import { parseAccessStatus } from '../access/access-status.js';
 import { podFailureReason } from '../objects/pod-failure-reason.js';
 
 export interface StatusSummaryInput {
@@ -27,73 +26,58 @@ export interface StatusSummaryInput {
   rejections: readonly string[];
 }
 
-export interface StatusCondition {
-  type:
-    | 'Ready'
-    | 'Available'
-    | 'Progressing'
-    | 'Degraded'
-    | 'FullyReplicated'
-    | 'UpgradeInProgress'
-    | 'Secured'
-    | 'BackupHealthy';
-  status: 'True' | 'False' | 'Unknown';
-  reason: string;
-  message: string;
-}
-
 export interface StatusSummary {
   phase: string;
   message: string;
-  conditions: StatusCondition[];
+  conditions: (ConditionState & { type: string })[];
 }
 
-interface PhaseText {
-  phase: string;
+interface Explanation {
   /** Single-word reason, for use in a condition. */
   reason: string;
   message: string;
+}
+
+interface ConditionState extends Explanation {
+  status: 'True' | 'False' | 'Unknown';
+}
+
+interface PhaseText extends Explanation {
+  phase: string;
   isProgressing: boolean;
 }
 
+function condition(isTrue: boolean, reason: string, message: string): ConditionState {
+  return { status: isTrue ? 'True' : 'False', reason, message };
+}
+
+const starting: ConditionState = {
+  status: 'Unknown',
+  reason: 'Starting',
+  message: 'The controller is starting',
+};
+
 export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
-  const phaseText = determinePhase(input);
   const degradation = findDegradation(input);
-  const { rollout, observation } = input;
-  const condition = (
-    type: StatusCondition['type'],
-    isTrue: boolean,
-    reason: string,
-    message: string,
-  ): StatusCondition => ({ type, status: isTrue ? 'True' : 'False', reason, message });
-  const upgrading = rollout.outdated.length > 0 || rollout.restarting !== null;
-  return {
-    phase: phaseText.phase,
-    message: phaseText.message,
-    conditions: [
-      // Helm and other generic tools wait for this condition.
-      readyCondition(input, phaseText, upgrading),
-      availableCondition(input),
-      observation.cluster.spec.paused && !phaseText.isProgressing
-        ? condition('Progressing', false, 'Paused', 'Reconciliation is paused by spec.paused')
-        : condition('Progressing', phaseText.isProgressing, phaseText.reason, phaseText.message),
-      condition(
-        'Degraded',
-        degradation !== null,
-        degradation?.reason ?? 'Healthy',
-        degradation?.message ?? 'No problems detected',
-      ),
-      replicationCondition(input),
-      condition(
-        'UpgradeInProgress',
-        upgrading,
-        upgrading ? (rollout.stuck ? 'UpgradeStalled' : 'RollingOut') : 'UpToDate',
-        upgrading ? describeUpgrade(input) : 'All workers are up to date',
-      ),
-      securedCondition(observation),
-      backupCondition(observation),
-    ],
+  const { phase, reason, message, isProgressing } = determinePhase(input);
+  const { observation } = input;
+  const states: Record<string, ConditionState> = {
+    // Helm and other generic tools wait for this condition.
+    Ready: isReady(input) ? condition(true, 'Ready', message) : condition(false, reason, message),
+    Available: availableCondition(observation),
+    Progressing:
+      observation.cluster.spec.paused && !isProgressing
+        ? condition(false, 'Paused', 'Reconciliation is paused by spec.paused')
+        : condition(isProgressing, reason, message),
+    Degraded: degradation
+      ? { status: 'True', ...degradation }
+      : condition(false, 'Healthy', 'No problems detected'),
+    FullyReplicated: replicationCondition(observation),
+    UpgradeInProgress: upgradeCondition(input),
+    Secured: securedCondition(observation),
+    BackupHealthy: backupCondition(observation),
   };
+  return { phase, message, conditions: Object.entries(states).map(([type, state]) => ({ type, ...state })) };
 }
 
 function determinePhase(input: StatusSummaryInput): PhaseText {
@@ -101,54 +85,42 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   const { cluster, controller } = observation;
   const counts = reportedPartitionCounts(controller);
   const [problem] = cluster.problems;
-  if (problem !== undefined) return stalledPhase('InvalidSpec', problem);
+  if (problem !== undefined) return steadyPhase('InvalidSpec', problem);
   if (observation.keyProblem !== '' && (observation.statefulSet === null || controller === null))
-    return {
-      phase: 'Blocked',
-      reason: 'NoClusterKey',
-      message: describeMissingKey(observation),
-      isProgressing: false,
-    };
-  if (controller === null) return waitingPhase('Starting', 'Starting', 'the controller to start');
-  if (controller.haltReason !== '') return stalledPhase('ControllerHalted', controller.haltReason);
+    return steadyPhase('Blocked', describeMissingKey(observation), 'NoClusterKey');
+  if (controller === null) return waitingPhase('Starting', 'the controller to start');
+  if (controller.haltReason !== '') return steadyPhase('ControllerHalted', controller.haltReason);
   const failure = restoreFailure(observation);
-  if (failure !== null) return { phase: 'RestoreFailed', ...failure, isProgressing: false };
-  if (controller.ring === null || counts === undefined || counts.total === 0) return creatingPhase(input);
+  if (failure !== null) return steadyPhase('RestoreFailed', failure.message);
+  if (controller.ring === null || counts.total === 0) return creatingPhase(input);
   if (counts.withoutQuorum > 0) {
     const first = controller.ring.partitions.every(({ epoch }) => epoch === 0);
     if (first) return creatingPhase(input);
-    return waitingPhase('Unavailable', 'PartitionsWithoutQuorum', controller.status.waitingFor);
+    const unavailable = waitingPhase('Unavailable', controller.status.waitingFor);
+    return { ...unavailable, reason: 'PartitionsWithoutQuorum' };
   }
-  if (rollout.stuck) return stalledPhase('UpgradeStalled', rollout.waitingFor);
-  if (rollout.outdated.length > 0 || rollout.restarting !== null) {
-    return { phase: 'Upgrading', reason: 'Upgrading', message: describeUpgrade(input), isProgressing: true };
-  }
+  if (rollout.stuck) return steadyPhase('UpgradeStalled', rollout.waitingFor);
+  if (isUpgrading(rollout)) return progressingPhase('Upgrading', describeUpgrade(input));
   if (scale.leaving.length > 0 || scale.shrinks) return drainingPhase(input);
   const waitingFor = view.workers.filter(({ ordinal, podReady }) => ordinal < scale.wanted && !podReady);
-  if (
-    view.workers.length < scale.wanted ||
-    waitingFor.some((worker) => isJoining(worker, observation.wallMs))
-  ) {
-    const missing = missingWorkers(input);
-    return waitingPhase('ScalingUp', 'ScalingUp', `${missing} to become ready`);
-  }
-  if (counts.underReplicated > 0) return waitingPhase('Repairing', 'Repairing', controller.status.waitingFor);
-  if (counts.moving > 0) return waitingPhase('Balancing', 'Balancing', `${counts.moving} partitions to move`);
+  const isScalingUp =
+    view.workers.length < scale.wanted || waitingFor.some((worker) => isJoining(worker, observation.wallMs));
+  if (isScalingUp) return waitingPhase('ScalingUp', `${missingWorkers(input)} to become ready`);
+  if (counts.underReplicated > 0) return waitingPhase('Repairing', controller.status.waitingFor);
+  if (counts.moving > 0) return waitingPhase('Balancing', `${counts.moving} partitions to move`);
   if (waitingFor.length > 0) {
     const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(input)}`;
-    return { phase: 'Degraded', reason: 'WorkersMissing', message, isProgressing: false };
+    return steadyPhase('Degraded', message, 'WorkersMissing');
   }
   const phase = cluster.spec.paused ? 'Paused' : 'Running';
-  const copies =
-    counts.lowReplicationFactor > 0
-      ? `, but ${describeLowReplication(controller.ring)}`
-      : ' and fully replicated';
-  return {
-    phase,
-    reason: 'Reconciled',
-    message: `All ${counts.total} partitions are available${copies}`,
-    isProgressing: false,
-  };
+  const available = `All ${counts.total} partitions are available`;
+  if (counts.lowReplicationFactor === 0)
+    return steadyPhase(phase, `${available} and fully replicated`, 'Reconciled');
+  return steadyPhase(phase, `${available}, but ${describeLowReplication(controller.ring)}`, 'Reconciled');
+}
+
+function isUpgrading({ outdated, restarting }: RolloutPlan): boolean {
+  return outdated.length > 0 || restarting !== null;
 }
 
 function describeMissingKey({ keyProblem }: ObservedState): string {
@@ -165,7 +137,7 @@ function describeLowReplication({ replicationFactor }: RingRecord): string {
 
 /**
  * Whether a worker is still joining the cluster and stores no replicas. The controller reports a previously
- * known worker as `lost` until its new pod sends a heartbeat, so any new pod that is not broken counts as
+ * known worker as unreachable until its new pod sends a heartbeat, so any new pod that is not broken counts as
  * joining.
  */
 function isJoining(view: ObservedWorker, wallMs: number): boolean {
@@ -176,16 +148,21 @@ function isJoining(view: ObservedWorker, wallMs: number): boolean {
   );
 }
 
-function stalledPhase(reason: string, message: string): PhaseText {
-  return { phase: reason, reason, message, isProgressing: false };
+/** Returns a phase in which the operator is not working toward another state. */
+function steadyPhase(phase: string, message: string, reason = phase): PhaseText {
+  return { phase, reason, message, isProgressing: false };
 }
 
-function waitingPhase(phase: string, reason: string, waitingFor: string | null): PhaseText {
-  return { phase, reason, message: `Waiting for ${waitingFor ?? 'the controller'}`, isProgressing: true };
+function progressingPhase(phase: string, message: string): PhaseText {
+  return { phase, reason: phase, message, isProgressing: true };
+}
+
+function waitingPhase(phase: string, waitingFor: string | null): PhaseText {
+  return progressingPhase(phase, `Waiting for ${waitingFor ?? 'the controller'}`);
 }
 
 /** Describes a permanent failure of `spec.restore`, if there is one. */
-function restoreFailure({ controller }: ObservedState): { reason: string; message: string } | null {
+function restoreFailure({ controller }: ObservedState): Explanation | null {
   const failure = controller?.ring === null ? controller.status.restoreFailure : undefined;
   return failure?.permanent === true ? { reason: 'RestoreFailed', message: failure.message } : null;
 }
@@ -193,25 +170,20 @@ function restoreFailure({ controller }: ObservedState): { reason: string; messag
 function creatingPhase(input: StatusSummaryInput): PhaseText {
   const broken = brokenWorkers(input)[0];
   const waitingFor = input.observation.controller?.status.waitingFor ?? 'workers';
-  return waitingPhase(
-    'Creating',
-    'Creating',
-    broken === undefined ? waitingFor : `${waitingFor} (${broken})`,
-  );
+  return waitingPhase('Creating', broken === undefined ? waitingFor : `${waitingFor} (${broken})`);
 }
 
 function drainingPhase({ scale, view, observation }: StatusSummaryInput): PhaseText {
-  const held = view.workers.filter(({ id }) => scale.leaving.includes(id));
-  const replicas = held.reduce(
-    (sum, { worker }) => sum + (worker?.replicas ?? 0) + (worker?.learners ?? 0),
-    0,
+  const leaving = view.workers.flatMap(({ id, worker }) =>
+    scale.leaving.includes(id) ? (worker ?? []) : [],
   );
-  if (observation.cluster.spec.paused) return stalledPhase('Paused', 'Scaling down is paused by spec.paused');
+  const replicas = leaving.reduce((sum, worker) => sum + worker.replicas + worker.learners, 0);
+  if (observation.cluster.spec.paused) return steadyPhase('Paused', 'Scaling down is paused by spec.paused');
   const message =
     scale.leaving.length === 0
       ? `Scaling down to ${scale.replicas} workers`
       : `Waiting for ${replicas} replicas on ${scale.leaving.join(', ')} to move to other workers`;
-  return { phase: 'Draining', reason: 'Draining', message, isProgressing: true };
+  return progressingPhase('Draining', message);
 }
 
 function missingWorkers({ view, scale }: StatusSummaryInput): string {
@@ -230,116 +202,87 @@ function describeUpgrade({ rollout, view, observation }: StatusSummaryInput): st
   return rollout.waitingFor === '' ? head : `${head}; waiting for ${rollout.waitingFor}`;
 }
 
-/**
- * Returns the `Ready` condition, which is true when the cluster fully matches its spec. Helm and other tools
- * that do not know the Kvorum-specific conditions wait for it.
- */
-function readyCondition(
-  input: StatusSummaryInput,
-  phaseText: PhaseText,
-  upgrading: boolean,
-): StatusCondition {
-  const { view, scale } = input;
-  const settled =
-    availableCondition(input).status === 'True' && replicationCondition(input).status === 'True';
+function upgradeCondition(input: StatusSummaryInput): ConditionState {
+  if (!isUpgrading(input.rollout)) return condition(false, 'UpToDate', 'All workers are up to date');
+  return condition(true, input.rollout.stuck ? 'UpgradeStalled' : 'RollingOut', describeUpgrade(input));
+}
+
+/** Returns whether the cluster fully matches its spec. */
+function isReady({ observation, view, scale, rollout }: StatusSummaryInput): boolean {
+  const required = [availableCondition(observation), replicationCondition(observation)];
+  if (required.some(({ status }) => status !== 'True') || isUpgrading(rollout)) return false;
   const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;
-  const isTrue = settled && !upgrading && present === scale.wanted && scale.leaving.length === 0;
-  const { reason, message } = phaseText;
-  return { type: 'Ready', status: isTrue ? 'True' : 'False', reason: isTrue ? 'Ready' : reason, message };
+  return present === scale.wanted && scale.leaving.length === 0;
 }
 
-function availableCondition({ observation }: StatusSummaryInput): StatusCondition {
-  const { controller } = observation;
-  const counts: PartitionCounts | undefined = reportedPartitionCounts(controller);
-  const type = 'Available';
-  if (controller === null)
-    return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
-  if (controller.ring === null || counts === undefined || counts.total === 0) {
-    if (controller.haltReason !== '')
-      return { type, status: 'False', reason: 'ControllerHalted', message: controller.haltReason };
-    return {
-      type,
-      status: 'False',
-      reason: 'NoRing',
-      message: `Waiting for ${controller.status.waitingFor ?? 'workers'}`,
-    };
+function availableCondition({ controller }: ObservedState): ConditionState {
+  if (controller === null) return starting;
+  const { total, withoutQuorum } = controller.status.partitions;
+  const waitingFor = controller.status.waitingFor ?? 'workers';
+  if (controller.ring === null || total === 0) {
+    if (controller.haltReason !== '') return condition(false, 'ControllerHalted', controller.haltReason);
+    return condition(false, 'NoRing', `Waiting for ${waitingFor}`);
   }
-  if (counts.withoutQuorum > 0) {
-    const message =
-      `${counts.withoutQuorum} of ${counts.total} partitions are unavailable: ` +
-      `waiting for ${controller.status.waitingFor ?? 'workers'}`;
-    return { type, status: 'False', reason: 'PartitionsWithoutQuorum', message };
+  if (withoutQuorum > 0) {
+    const message = `${withoutQuorum} of ${total} partitions are unavailable: waiting for ${waitingFor}`;
+    return condition(false, 'PartitionsWithoutQuorum', message);
   }
-  return {
-    type,
-    status: 'True',
-    reason: 'AllPartitionsAvailable',
-    message: `All ${counts.total} partitions are available`,
-  };
+  return condition(true, 'AllPartitionsAvailable', `All ${total} partitions are available`);
 }
 
-function replicationCondition({ observation }: StatusSummaryInput): StatusCondition {
-  const { controller } = observation;
-  const type = 'FullyReplicated';
-  if (controller === null)
-    return { type, status: 'Unknown', reason: 'Starting', message: 'The controller is starting' };
-  const { total, fullyReplicated, lowReplicationFactor, moving } =
-    reportedPartitionCounts(controller) ?? emptyPartitionCounts;
-  const full = total > 0 && fullyReplicated === total;
+function replicationCondition({ controller }: ObservedState): ConditionState {
+  if (controller === null) return starting;
+  const { total, fullyReplicated, lowReplicationFactor, moving } = reportedPartitionCounts(controller);
   const few = lowReplicationFactor > 0 ? `; ${lowReplicationFactor} have fewer than three replicas` : '';
   const head = `${fullyReplicated} of ${total} partitions are fully replicated${few}`;
   const message = moving > 0 ? `${head}; ${moving} are moving` : head;
-  return {
-    type,
-    status: full ? 'True' : 'False',
-    reason: full ? 'AllReplicasInSync' : total === 0 ? 'NoRing' : 'UnderReplicated',
-    message,
-  };
+  if (total === 0) return condition(false, 'NoRing', message);
+  const isFull = fullyReplicated === total;
+  return condition(isFull, isFull ? 'AllReplicasInSync' : 'UnderReplicated', message);
 }
 
 /** Returns the `Secured` condition, which covers both the peer port and the client port. */
-function securedCondition(observation: ObservedState): StatusCondition {
-  const { pods, keyProblem } = observation;
-  const insecure = (reason: string, message: string): StatusCondition => {
-    return { type: 'Secured', status: 'False', reason, message };
-  };
-  if (keyProblem !== '') return insecure('NoClusterKey', keyProblem);
-  if (pods.length === 0) return insecure('Starting', 'No worker pods exist yet');
+function securedCondition({ cluster, pods, keyProblem, certificateProblem }: ObservedState): ConditionState {
+  if (keyProblem !== '') return condition(false, 'NoClusterKey', keyProblem);
+  if (pods.length === 0) return condition(false, 'Starting', 'No worker pods exist yet');
   const plaintext = pods.filter(({ spec }) => !requiresClusterKey(spec)).length;
   if (plaintext > 0) {
-    const workers = `${plaintext} of ${pods.length} workers`;
-    return insecure(
-      'InsecurePeersAllowed',
-      `${workers} accept peers without the cluster key until they are replaced`,
-    );
+    const message = `${plaintext} of ${pods.length} workers accept peers without the cluster key until they are replaced`;
+    return condition(false, 'InsecurePeersAllowed', message);
   }
-  const risk = findClientSecurityRisk(observation);
-  if (risk !== null) return insecure(risk.reason, risk.message);
+  if (certificateProblem !== '') return condition(false, 'NoCertificate', certificateProblem);
+  const { auth, tls } = cluster.spec;
+  const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/how-to/authentication.md";
+  if (auth !== 'enforce') {
+    const message = `Any client that can reach the cluster can read and write all keys: spec.clients.auth is ${auth}. ${howTo}`;
+    return condition(false, 'ClientAuthNotEnforced', message);
+  }
+  const published = parseAccessStatus(cluster.status)?.mode ?? auth;
+  if (published !== auth) {
+    const message = `Workers still use auth mode ${published}: the access policy has not been published yet`;
+    return condition(false, 'PolicyPending', message);
+  }
+  if (tls !== 'required') {
+    const message = `Tokens and values may be sent in plaintext: spec.clients.tls is ${tls}. ${howTo}`;
+    return condition(false, 'ClientTLSNotRequired', message);
+  }
   const message = 'Peers must have the cluster key, and clients must use TLS and a token';
-  return { type: 'Secured', status: 'True', reason: 'AuthAndTLSEnforced', message };
+  return condition(true, 'AuthAndTLSEnforced', message);
 }
 
 /**
  * Returns the `BackupHealthy` condition. Serving does not depend on backups, so it never affects `Degraded`.
  */
-function backupCondition({ cluster, backup: { state, message: text } }: ObservedState): StatusCondition {
-  if (cluster.spec.backup.target === null) {
-    const message = 'Backups are disabled: spec.backup.target is not set';
-    return { type: 'BackupHealthy', status: 'False', reason: 'NoBackup', message };
-  }
-  const reasons = {
-    good: 'Completed',
-    late: 'Overdue',
-    failed: 'Failed',
-    none: 'NoBackup',
-    unknown: 'Unknown',
-  };
-  const status = state === 'good' ? 'True' : state === 'unknown' ? 'Unknown' : 'False';
-  return { type: 'BackupHealthy', status, reason: reasons[state], message: text };
+function backupCondition({ cluster, backup: { state, message } }: ObservedState): ConditionState {
+  if (cluster.spec.backup.target === null)
+    return condition(false, 'NoBackup', 'Backups are disabled: spec.backup.target is not set');
+  if (state === 'unknown') return { status: 'Unknown', reason: 'Unknown', message };
+  const reasons = { good: 'Completed', late: 'Overdue', failed: 'Failed', none: 'NoBackup' };
+  return condition(state === 'good', reasons[state], message);
 }
 
 /** Returns the most serious problem, for the `Degraded` condition, or null if there is none. */
-function findDegradation(input: StatusSummaryInput): { reason: string; message: string } | null {
+function findDegradation(input: StatusSummaryInput): Explanation | null {
   const { observation, view, rollout, rejections } = input;
   const { cluster, controller } = observation;
   const [problem] = cluster.problems;
@@ -362,13 +305,9 @@ function findDegradation(input: StatusSummaryInput): { reason: string; message: 
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   const full = controller?.status.workers.filter(({ diskFull }) => diskFull).map(({ id }) => id) ?? [];
   if (full.length > 0) return { reason: 'DiskFull', message: `The volumes of ${full.join(', ')} are full` };
-  const counts = reportedPartitionCounts(controller);
-  if (counts !== undefined && counts.underReplicated > 0) {
-    return {
-      reason: 'UnderReplicated',
-      message: `${counts.underReplicated} partitions are under-replicated`,
-    };
-  }
+  const { underReplicated, lowReplicationFactor } = reportedPartitionCounts(controller);
+  if (underReplicated > 0)
+    return { reason: 'UnderReplicated', message: `${underReplicated} partitions are under-replicated` };
   const [rejected] = controller?.status.rejectedConfiguration ?? [];
   if (rejected !== undefined) {
     const what = rejected.kind === 'certificate' ? 'the TLS certificate' : 'all or part of the access policy';
@@ -380,13 +319,11 @@ function findDegradation(input: StatusSummaryInput): { reason: string; message: 
     return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
   if (rejections[0] !== undefined) return { reason: 'APIRequestRejected', message: rejections.join('; ') };
-  if (counts !== undefined && counts.lowReplicationFactor > 0 && controller?.ring) {
+  if (lowReplicationFactor > 0 && controller?.ring) {
     const remedy =
       'For three replicas, run at least three workers and set spec.replicationFactor to 3 or omit it';
-    return {
-      reason: 'LowReplicationFactor',
-      message: `The cluster matches its spec, but ${describeLowReplication(controller.ring)}. ${remedy}`,
-    };
+    const message = `The cluster matches its spec, but ${describeLowReplication(controller.ring)}. ${remedy}`;
+    return { reason: 'LowReplicationFactor', message };
   }
   return null;
 }

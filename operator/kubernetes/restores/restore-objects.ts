@@ -1,30 +1,29 @@
 /** Parses KvorumRestore objects and builds their status. */
 import type { z } from 'zod';
 import { formatRestoreSummary } from '../../../platform/restore-summary.js';
-import { initialKeyRestoreProgress, type KeyRestoreProgress } from '../../backup/key-restore-runner.js';
-import { nameOf, uidOf, type ApiObject, type Condition } from '../api/api-objects.js';
+import {
+  initialKeyRestoreProgress,
+  type KeyRestoreProgress,
+  type KeyRestoreRequest,
+} from '../../backup/key-restore-runner.js';
+import {
+  buildCondition,
+  requestMetadata,
+  oldestFirst,
+  type ApiObject,
+  type RequestMetadata,
+} from '../api/api-objects.js';
 import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
 import { parseFields, type StatusUpdate } from '../schemas/parse-fields.js';
 import { withCurrentNames } from '../schemas/renamed-fields.js';
-import { formatTime, parseTime } from '../../timestamps.js';
-
-export type RestorePhase = 'Pending' | 'Running' | 'Done' | 'Failed';
+import { formatTime } from '../../timestamps.js';
 
 export type RestoreStatus = z.infer<typeof restoreStatus>;
 
-export interface KvorumRestore {
-  name: string;
-  uid: string;
-  cluster: string;
-  createdAtMs: number;
+export interface KvorumRestore extends RequestMetadata, Omit<KeyRestoreRequest, 'id' | 'target'> {
   /** ID of the cluster that the backup was taken from; '' for this cluster. */
   sourceCluster: string;
-  backup: string;
-  atMs: number | null;
-  prefix: string;
-  existing: 'keep' | 'replace';
-  isDryRun: boolean;
   /**
    * Whether Velero recreated this KvorumRestore object. If so, the restore that it requests has already run.
    */
@@ -39,13 +38,12 @@ const partialSpec = restoreSpec.partial();
 export function parseRestore(object: ApiObject): KvorumRestore {
   const { spec, status } = withCurrentNames('kvorumrestores', object);
   const { fields, problems } = parseFields(partialSpec, spec);
-  const { cluster = '', sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
+  const { cluster, sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
 
   // A default in place of an invalid or missing field would restore more or different data than requested.
   const [problem] = [...problems, ...(prefix === undefined ? ['prefix: a value is required'] : [])];
   return {
-    ...{ name: nameOf(object), uid: uidOf(object), cluster },
-    createdAtMs: parseTime(object.metadata?.creationTimestamp),
+    ...requestMetadata(object, cluster),
     sourceCluster,
     backup: backupID,
     atMs: targetTime === undefined ? null : Date.parse(targetTime),
@@ -69,22 +67,16 @@ export function isRestoreFinished({ status }: KvorumRestore): boolean {
  */
 export function nextRestore(restores: readonly KvorumRestore[]): KvorumRestore | null {
   const open = restores.filter((restore) => !isRestoreFinished(restore));
-  return open.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))[0] ?? null;
+  return open.sort(oldestFirst)[0] ?? null;
 }
 
 /** Parses the progress that a previous operator recorded in the status. */
 export function parseRestoreProgress({ status }: KvorumRestore): KeyRestoreProgress {
   const [done = 0, partitions = 0] = (status.progress ?? '').split('/').map(Number);
   const instantMs = Date.parse(status.recoveryPoint ?? '');
-  const { created = 0, replaced = 0, unchanged = 0, skipped = 0, ownerMissing = 0, expired = 0 } = status;
-  const counts = {
-    created,
-    replaced,
-    equal: unchanged,
-    kept: skipped,
-    ownerless: ownerMissing,
-    ended: expired,
-  };
+  const { created = 0, replaced = 0, unchanged: equal = 0 } = status;
+  const { skipped: kept = 0, ownerMissing: ownerless = 0, expired: ended = 0 } = status;
+  const counts = { created, replaced, equal, kept, ownerless, ended };
   return {
     ...initialKeyRestoreProgress,
     ...{ backup: status.backup ?? '', instantMs: Number.isNaN(instantMs) ? null : instantMs },
@@ -93,6 +85,8 @@ export function parseRestoreProgress({ status }: KvorumRestore): KeyRestoreProgr
 }
 
 const phases = { working: 'Running', waiting: 'Running', done: 'Done', failed: 'Failed' } as const;
+/** The status of the `Complete` condition in each phase. */
+const completion = { Running: 'Unknown', Done: 'True', Failed: 'False' };
 
 export function buildRestoreStatus(
   { isDryRun, prefix, status: before }: KvorumRestore,
@@ -118,7 +112,7 @@ export function buildRestoreStatus(
     expired: counts.ended,
     startedAt: before.startedAt ?? now,
     completedAt: isEnded ? now : null,
-    conditions: [condition(before, phase, reason, now)],
+    conditions: [completeCondition(before, phase, reason, wallMs)],
   };
 }
 
@@ -141,20 +135,17 @@ export function rejectedRestoreStatus(
   message: string,
   wallMs: number,
 ): RestoreStatus {
-  const now = formatTime(wallMs);
-  const conditions = [condition(status, 'Failed', message, now)];
-  return { ...status, phase: 'Failed', message, completedAt: now, conditions };
+  const conditions = [completeCondition(status, 'Failed', message, wallMs)];
+  return { ...status, phase: 'Failed', message, completedAt: formatTime(wallMs), conditions };
 }
 
-function condition(
-  { conditions = [] }: RestoreStatus,
-  phase: RestorePhase,
+function completeCondition(
+  before: RestoreStatus,
+  phase: keyof typeof completion,
   message: string,
-  now: string,
-): Required<Condition> {
-  const type = 'Complete';
-  const status = phase === 'Running' ? 'Unknown' : phase === 'Done' ? 'True' : 'False';
-  const known = conditions.find((one) => one.type === type);
-  const since = known?.status === status ? known.lastTransitionTime : now;
-  return { type, status, reason: phase, message, observedGeneration: 1, lastTransitionTime: since };
+  wallMs: number,
+) {
+  const status = completion[phase];
+  const fields = { type: 'Complete', status, reason: phase, message, observedGeneration: 1 };
+  return buildCondition(fields, before.conditions, wallMs);
 }

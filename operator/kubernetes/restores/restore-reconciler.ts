@@ -7,7 +7,7 @@ import type { KeyRestoreRunner } from '../../backup/key-restore-runner.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import { ReconcileLoop, type ReconcileLoopOptions } from '../reconcile-loop.js';
 import { restoredByVeleroMessage } from '../objects/velero.js';
-import { patchStatus } from '../patch-status.js';
+import { patchStatus } from '../object-requests.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   restoreEventMessage,
@@ -22,7 +22,6 @@ import {
 } from './restore-objects.js';
 
 export interface RestoreReconcilerOptions extends ReconcileLoopOptions {
-  cluster: string;
   /** Returns the `KeyRestoreRunner` of the running controller, or null if no controller is running. */
   restores: () => KeyRestoreRunner | null;
   /** Returns the cluster's backup target and cluster ID, or null if it has no target. */
@@ -71,12 +70,10 @@ export class RestoreReconciler {
     const status = buildRestoreStatus(restore, progress, this.options.timers.wall());
     if (!(await this.write(restore, status)) || status.phase === 'Running') return;
     this.written.add(restore.uid);
-    const isDone = status.phase === 'Done';
-    this.options.emit(
-      isDone ? 'Normal' : 'Warning',
-      isDone ? 'KeysRestored' : 'KeyRestoreFailed',
-      `${restore.name}: ${isDone ? restoreEventMessage(restore, progress) : (status.message ?? '')}`,
-    );
+    const { emit } = this.options;
+    if (status.phase === 'Done')
+      emit('Normal', 'KeysRestored', `${restore.name}: ${restoreEventMessage(restore, progress)}`);
+    else emit('Warning', 'KeyRestoreFailed', `${restore.name}: ${status.message ?? ''}`);
   }
 
   private async startRestore(restore: KvorumRestore, runner: KeyRestoreRunner): Promise<void> {

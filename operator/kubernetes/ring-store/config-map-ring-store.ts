@@ -10,13 +10,11 @@ import {
   describeApiFailure,
   isNotFound,
   parseStatusDetails,
-  fieldManager,
-  createRequest,
   type ApiResponse,
   type ApiTransport,
 } from '../api/api-transport.js';
-import { collectionPath, objectPath } from '../api/resource-paths.js';
 import { decodeRingContents, encodeRingContents, type DecodedRing } from './ring-encoding.js';
+import { getObject, saveObject } from '../object-requests.js';
 
 export interface ConfigMapRingStoreOptions {
   transport: ApiTransport;
@@ -24,10 +22,7 @@ export interface ConfigMapRingStoreOptions {
   name: string;
   labels: Record<string, string>;
   annotations?: Record<string, string>;
-  /**
-   * The owner reference of the ConfigMap. When that object is deleted, Kubernetes garbage-collects the ring
-   * configuration.
-   */
+  /** Reference to the KvorumCluster that owns the ConfigMap. Kubernetes deletes the two together. */
   owner: OwnerReference;
   timeoutMs: number;
 }
@@ -55,8 +50,8 @@ export class ConfigMapRingStore implements RingStore {
   }
 
   private async read(): Promise<RingLoadOutcome> {
-    const { transport, timeoutMs, name } = this.options;
-    const response = await transport.request({ method: 'GET', path: this.path(), timeoutMs });
+    const { timeoutMs, name } = this.options;
+    const response = await getObject(this.options, 'configmaps', name, timeoutMs);
     if (isNotFound(response, name)) return { status: 'absent' };
     if (response.type !== 'done') return { status: 'failed', reason: describeApiFailure(response) };
     return this.parse(response.body as ConfigMap);
@@ -104,17 +99,11 @@ export class ConfigMapRingStore implements RingStore {
   }
 
   private write(expected: Revision | null, ring: DecodedRing): Promise<ApiResponse> {
-    const { transport, namespace, name, labels, annotations = {}, owner, timeoutMs } = this.options;
-    const metadata = { name, namespace, labels, annotations, ownerReferences: [owner] };
-    const contents = encodeRingContents(ring);
-    const head = { apiVersion: 'v1', kind: 'ConfigMap' };
-    const query = { fieldManager };
-    if (expected === null) {
-      const path = collectionPath('configmaps', namespace);
-      return transport.request({ ...createRequest(path, { ...head, metadata, ...contents }), timeoutMs });
-    }
-    const body = { ...head, metadata: { ...metadata, resourceVersion: expected }, ...contents };
-    return transport.request({ method: 'PUT', path: this.path(), query, body, timeoutMs });
+    const { namespace, name, labels, annotations = {}, owner, timeoutMs } = this.options;
+    const resourceVersion = expected ?? undefined;
+    const metadata = { name, namespace, labels, annotations, ownerReferences: [owner], resourceVersion };
+    const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata, ...encodeRingContents(ring) };
+    return saveObject(this.options, 'configmaps', body, timeoutMs);
   }
 
   private outcome(response: ApiResponse): RingUpdateOutcome {
@@ -131,9 +120,5 @@ export class ConfigMapRingStore implements RingStore {
     // A missing ConfigMap is not at the expected revision either.
     if (isNotFound(response, this.options.name)) return { status: 'conflict' };
     return { status: 'unknown', reason: describeApiFailure(response) };
-  }
-
-  private path(): string {
-    return objectPath('configmaps', this.options.namespace, this.options.name);
   }
 }

@@ -40,7 +40,7 @@ export function decodeRingContents(contents: RingContents): DecodedRing {
   const plain = contents.data?.[plainKey];
   const packed = contents.binaryData?.[packedKey];
   if ((plain === undefined) === (packed === undefined)) {
-    throw new Error(`it must have exactly one of ${plainKey} and ${packedKey}`);
+    throw new Error(`the ConfigMap must have exactly one of ${plainKey} and ${packedKey}`);
   }
   const record = parseRing(plain ?? unpack(packed ?? ''));
   return { record, notes: parseMetadata(contents.data?.[notesKey]) };

@@ -3,7 +3,8 @@
  * against the installed CRD, which can be newer than this operator or edited by hand.
  */
 import type { z } from 'zod';
-import { asObject, isJsonObject, limitDepth, type Fields } from '../objects/untrusted-fields.js';
+import { isJsonObject } from '../../../platform/access/field-validation.js';
+import { asObject, limitDepth, type Fields } from '../objects/untrusted-fields.js';
 
 export interface ParsedFields<T> {
   /** The valid fields. An invalid field is absent or has its default. */
@@ -44,8 +45,9 @@ export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFiel
 }
 
 /**
- * Marks the invalid field at a path for removal. If the error is a missing required field, marks the object
- * that should contain it instead. Returns false if that object is `parent` itself.
+ * Replaces the invalid field at the given path with the `removed` symbol. If the field is absent (a required
+ * field is missing), replaces the closest enclosing field that exists. Returns false if `parent` contains no
+ * part of the path.
  */
 function remove(parent: Fields, [step, ...rest]: readonly PropertyKey[]): boolean {
   const name = String(step);

@@ -14,8 +14,8 @@ interface Rename {
   /** The previous spelling of enum values, by current value. */
   values?: Record<string, string>;
   /**
-   * Whether the CRD had a default for the field under its previous name. If so, existing objects contain that
-   * name, and the CRD must allow both names to be set together.
+   * Whether the CRD had a default for the field under its previous name. Existing objects then always contain
+   * the previous name, so the CRD must allow both names to be set.
    */
   hadDefault?: boolean;
 }

@@ -94,6 +94,7 @@ function startReconciler(created: BackupsAtHand = backups, faults: TransportFaul
     backups: () => created as unknown as BackupRunner,
     tests: null,
     emit: (_type, reason, text) => events.push(`${reason}: ${text}`),
+    info: () => undefined,
     warn: () => undefined,
   });
   reconciler.start();

@@ -64,6 +64,7 @@ class Operator {
       ...{ namespace: 'default', cluster: 'kv', restores: () => this.restores },
       source: () => ({ target: { folder: '/backups' }, sourceCluster: 'default/kv' }),
       emit: (_type, reason, text) => events.push(`${reason}: ${text}`),
+      info: () => undefined,
       warn: () => undefined,
     });
     this.reconciler.start();

@@ -122,7 +122,9 @@ export class MemoryTransport implements ApiTransport {
     const path = parsePath(request.path);
     const { oldVersion } = this.faults;
     if (request.method !== 'GET' || path?.name !== null || !this.isOld() || oldVersion === undefined) {
-      return this.server.handle({ query: {}, ...request });
+      // As on the wire, undefined fields of the body are omitted.
+      const body: unknown = request.body === undefined ? undefined : JSON.parse(JSON.stringify(request.body));
+      return this.server.handle({ query: {}, ...request, body });
     }
     const items = this.server
       .stateAt(path.collection, oldVersion)

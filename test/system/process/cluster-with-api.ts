@@ -106,7 +106,7 @@ export class ClusterWithApi {
       },
     });
     const warn = () => undefined;
-    const place = { transport, timers, namespace, cluster: name, warn };
+    const place = { transport, timers, namespace, cluster: name, warn, info: warn };
     const watches = new ClusterWatches({ ...place, changed: () => void refresh() });
     const source = new ClusterSource({ ...place, revision: 1, watch: watches.clusters, refreshed: warn });
     // The reconciler does this in a complete operator.
@@ -119,7 +119,6 @@ export class ClusterWithApi {
       ...{ source, watches, host },
       schemaVersion: () => 0,
       fetchPublic: readPublic,
-      info: warn,
     });
     this.operator = { host, access, watches };
     watches.start();
@@ -127,7 +126,9 @@ export class ClusterWithApi {
     const cluster = parseKvorumCluster(watches.clusters.get(name) ?? {}, null, { deploymentId: home });
     host.ensure(cluster, this.expected());
     await eventually('a ring', () =>
-      Promise.resolve(host.ring()?.partitions.every(({ epoch }) => epoch > 0) === true || undefined),
+      Promise.resolve(
+        host.controller?.ring()?.partitions.every(({ epoch }) => epoch > 0) === true || undefined,
+      ),
     );
   }
 
@@ -145,7 +146,7 @@ export class ClusterWithApi {
 
   /** Creates a backup as the operator does for a KvorumBackup. */
   async backUp(directory: string): Promise<void> {
-    const backups = this.operator?.host.backups();
+    const backups = this.operator?.host.controller?.backups;
     const started = backups?.start({ target: { folder: directory }, timeoutMs: 60_000, keepUntilMs: 0 });
     if (started === undefined || 'refused' in started)
       throw new Error(started?.refused ?? 'there is no operator');
@@ -159,8 +160,8 @@ export class ClusterWithApi {
     const { operator } = this;
     this.restores = new RestoreReconciler({
       ...{ transport: new ClientTransport(this.face.config), timers: new SystemTimers() },
-      ...{ namespace, cluster: name, emit: () => undefined, warn: () => undefined },
-      restores: () => operator?.host.keyRestores() ?? null,
+      ...{ namespace, cluster: name, emit: () => undefined, info: () => undefined, warn: () => undefined },
+      restores: () => operator?.host.controller?.keyRestores ?? null,
       source: () => ({ target: { folder: directory }, sourceCluster: `${namespace}/${name}` }),
     });
     this.restores.start();

@@ -12,7 +12,7 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       sketch: {
         workers: [{ ...old, primaries: 3 }, { ...old, primaries: 1 }, old, { ...old, primaries: 0 }],
       },
-      steps: ['mark kv-worker-3'],
+      steps: ['select kv-worker-3'],
     },
     {
       name: 'waits while a partition is under-replicated',
@@ -102,17 +102,17 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
     {
       name: 'removes the restart annotation once the cluster is healthy',
       sketch: { workers: [{}, old, old, old], mark: 'kv-worker-0/before' },
-      steps: ['unmark kv-worker-0'],
+      steps: ['deselect kv-worker-0'],
     },
     {
       name: 'removes the restart annotation when the spec is reverted',
       sketch: { workers: [{}, {}, {}, {}], mark: 'kv-worker-0/pod-0' },
-      steps: ['unmark kv-worker-0'],
+      steps: ['deselect kv-worker-0'],
     },
     {
       name: 'removes the restart annotation of a worker that no longer exists',
       sketch: { workers: [{}, {}, {}], mark: 'kv-worker-5/pod-5' },
-      steps: ['unmark kv-worker-5'],
+      steps: ['deselect kv-worker-5'],
     },
     {
       name: 'stalls when a new pod is broken',
@@ -148,7 +148,7 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
     {
       name: 'first restarts a pod that is not ready although its worker is alive',
       sketch: { workers: [{ ...old, pod: 'unready', primaries: 4 }, old, old, old] },
-      steps: ['mark kv-worker-0'],
+      steps: ['select kv-worker-0'],
     },
   ];
 
@@ -157,7 +157,7 @@ describe('a rolling update', () => {
     const { rollout } = planCluster(buildObservedState(sketch));
     const reported = rollout.steps.map((step) => {
       if (step.type === 'deletePod') return `delete ${step.id} ${step.uid} ${step.resourceVersion}`;
-      return step.type === 'mark' ? `mark ${step.id}` : `unmark ${step.mark.pod}`;
+      return `${step.type} ${step.target.pod}`;
     });
     expect(reported).toEqual(steps);
     if (awaited !== undefined) expect(rollout.waitingFor).toMatch(awaited);
