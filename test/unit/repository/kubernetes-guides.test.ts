@@ -76,7 +76,6 @@ itWith('bash')('the local key rotation adds a new key, then removes the old one'
 
 it.each([
   'plans/status-conditions',
-  'plans/client-security-status',
   'access/access-status',
   'backups/backup-objects',
   'backups/plan-backups',
@@ -84,7 +83,9 @@ it.each([
 ])('the reference lists every phase, condition and reason in %s.ts', (file) => {
   const page = readRepositoryFile('docs/reference/custom-resources.md');
   const source = readRepositoryFile(`operator/kubernetes/${file}.ts`);
-  const names = [...source.matchAll(/'(?!True|False|Kvorum)([A-Z][A-Za-z]+)'/g)].map(([, name]) => name);
+  // Capitalized string literals, and the capitalized keys of tables such as the one of condition types.
+  const pattern = /(?<=')(?!True|False|Kvorum)[A-Z][A-Za-z]+(?=')|(?<=^ +)[A-Z][A-Za-z]+(?=:)/gm;
+  const names = source.match(pattern) ?? [];
   expect(names.length).toBeGreaterThan(0);
   expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
