@@ -2,7 +2,7 @@
  * The backup library's interface for the CLI and the launcher. It loads SQLite, so the CLI imports it
  * dynamically, and the standalone CLI package replaces it with an error message.
  */
-export { formatRecoveryWindows } from '../core/backup/choose-backup.js';
+export { formatRecoveryWindows } from '../core/backup/select-recovery-point.js';
 export { BackupCatalog, BackupSelectionError, formatTimestamp } from './read/backup-catalog.js';
 export { copyRecoveryPoint } from './read/copy-recovery-point.js';
 export { CorruptBackupError } from './read/downloaded-files.js';
@@ -10,7 +10,7 @@ export { readArchivedVersions } from './read/key-history.js';
 export { KeySource } from './read/key-source.js';
 export type { KeyReaderTask } from './read/key-source.js';
 export { KeyReaderError, restoreKeys } from './restore-keys.js';
-export type { BatchResult, KeyBatch, KeyRestoreTotals } from './restore-keys.js';
+export type { KeyBatchResult, KeyBatch, KeyRestoreTotals } from './restore-keys.js';
 export { InvalidTargetError, openSerializedTarget, openTarget, openTargetAt } from './targets/open-target.js';
 export { preflightRestore } from './verify/restore-preflight.js';
 export { verifyTarget } from './verify/verify-target.js';

@@ -60,7 +60,7 @@ export interface KeyRestoreTotals {
 }
 
 /** The result of writing one batch. */
-export interface BatchResult {
+export interface KeyBatchResult {
   counts: Omit<RestoredKeyCounts, 'ended'>;
   samples: KeySamples;
 }
@@ -68,7 +68,7 @@ export interface BatchResult {
 /** The destination of a key restore. */
 export interface KeySink {
   /** Writes a non-empty batch of rows. A key that has an owner key always arrives after that owner. */
-  write(rows: readonly RestoredRow[]): Promise<BatchResult>;
+  write(rows: readonly RestoredRow[]): Promise<KeyBatchResult>;
   /** Called after each batch with the totals so far and the number of completed partitions. */
   onProgress(totals: KeyRestoreTotals, partitionsDone: number): void;
 }
@@ -90,7 +90,7 @@ export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink
   return totals;
 }
 
-function addBatch(totals: KeyRestoreTotals, batch: BatchResult): KeyRestoreTotals {
+function addBatch(totals: KeyRestoreTotals, batch: KeyBatchResult): KeyRestoreTotals {
   const counts = addKeyRestoreCounts(totals.counts, { ...batch.counts, ended: 0 });
   const samples = { ...totals.samples };
   for (const outcome of ['created', 'replaced', 'kept'] as const)

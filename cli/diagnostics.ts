@@ -129,7 +129,7 @@ export function controllerUnreachableDiagnostic(url: string): Diagnostic {
 }
 
 /** Returns whether a quorum of the key's voters is reachable. */
-export function isWritable({ voters, quorum }: ExplainResponse): boolean {
+export function isKeyWritable({ voters, quorum }: ExplainResponse): boolean {
   return voters.filter(({ reachable }) => reachable).length >= quorum;
 }
 
@@ -141,7 +141,7 @@ export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
     const problem = 'the key becomes unavailable if one replica fails';
     return [{ problem, waitingFor: 'more replicas', nextStep: 'kvorum status' }];
   }
-  const problem = isWritable(view)
+  const problem = isKeyWritable(view)
     ? `${down.join(', ')} unreachable; the key is available${view.toleratesReplicaLoss ? '' : ', but cannot tolerate another failure'}`
     : `the key is unavailable: a quorum requires ${view.quorum} of its ${view.voters.length} replicas`;
   const waitingFor = `${down.join(', ')} to return or to be replaced`;

@@ -10,7 +10,11 @@ import { createApi, type Api } from './rest/api.js';
 import { createClientTls } from './rest/server/client-tls.js';
 import { createOpsServer } from './rest/ops-server.js';
 import { registerGatewayMetrics } from './rest/api-metrics.js';
-import { createBackupHandlers, createKeyRestoreSupervisor, createRestorer } from './backup/create-hosts.js';
+import {
+  createBackupHandlers,
+  createKeyRestoreSupervisor,
+  createRestorer,
+} from './backup/create-supervisors.js';
 import { Gateway } from './cluster/coordinator/gateway.js';
 import { TcpControllers } from './cluster/peers/tcp-controllers.js';
 import { TcpListener } from './cluster/peers/tcp-listener.js';
@@ -22,7 +26,7 @@ import { quarantineLocalStore, openLocalStore, type LocalStore } from './storage
 import { deleteQuarantinedStore, type QuarantineKind } from './storage/quarantine.js';
 import { DataLossError, ForeignStoreError, DataDirectoryLockedError } from './storage/storage-error.js';
 import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
-import { PeerMessageDispatcher } from './cluster/peers/peer-inbox.js';
+import { PeerMessageDispatcher } from './cluster/peers/peer-message-dispatcher.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
 import type { LocalStoreRestorer } from './backup/restore/store-restorer.js';
 import { withBackendTracing, withReplicaTracing } from './telemetry/tracing.js';
@@ -36,8 +40,8 @@ import { RejectedConfiguration } from './telemetry/status/rejected-configuration
 import { Worker } from './replica/worker.js';
 import { LatencyHistory } from '../core/status-snapshot/latency-history.js';
 import {
-  credentialsVariable,
-  exportDecryptionKey,
+  backupCredentialsVariable,
+  setDecryptionKeyVariable,
 } from '../platform/configuration/backup-identity-setting.js';
 import { LoopbackBypass } from '../platform/http/loopback-bypass.js';
 import { SystemClock } from '../platform/time/clock.js';
@@ -61,7 +65,7 @@ import { StartupError } from '../platform/startup-error.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError, type ClusterKeys } from '../platform/stream/cluster-keys.js';
-import { streamSettings } from '../platform/stream/framed-stream.js';
+import { createStreamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import { startTracer } from '../platform/traces/start-tracer.js';
@@ -99,8 +103,8 @@ const { logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: id }, counts: logCounts });
 exitOnUncaughtError(logger);
 // Read by the child processes that create and restore backups.
-if (values.backupCredentials !== '') process.env[credentialsVariable] = values.backupCredentials;
-exportDecryptionKey(values.backupIdentity);
+if (values.backupCredentials !== '') process.env[backupCredentialsVariable] = values.backupCredentials;
+setDecryptionKeyVariable(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
 const policyFile = values.accessPolicyFile === '' ? new PolicyFile(dataDir, logger) : undefined;
 const rejected = new RejectedConfiguration();
@@ -132,7 +136,7 @@ async function run(): Promise<void> {
   const streams = {
     self: { role: 'worker' as const, clusterId, id, storeId, bootCount, runId, pid: process.pid },
     keys,
-    settings: streamSettings(limits, clock, endOfTick, streamMetrics.traffic),
+    settings: createStreamSettings(limits, clock, endOfTick, streamMetrics.traffic),
     connectTimeoutMs: limits.peerConnectTimeoutMs,
     helloTimeoutMs: limits.peerIdleTimeoutMs,
     logger,

@@ -25,7 +25,7 @@ import type {
 import type { ReadOperation, Row, WriteOperation } from '../core/protocol/model/operation.js';
 import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../core/protocol/messages/change-feed-message.js';
-import type { HistoryQuery, HistoryRead, HistoryResult } from '../core/protocol/messages/history.js';
+import type { HistoryQuery, LogRangeRead, HistoryResult } from '../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
 import type { RangeRead, TableRange } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
@@ -36,7 +36,7 @@ import type { Change } from './cluster/watch/change.js';
 import type { PartitionLogPositions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
 import type { ReadCallback, WriteCallback } from '../core/replication/state/effect.js';
-import type { ChangesCallback, HistoryReadCallback } from '../core/replication/primary/change-feed-reads.js';
+import type { ChangesCallback, LogRangeCallback } from '../core/replication/primary/change-feed-reads.js';
 import type { RangeCallback } from '../core/replication/primary/range-reads.js';
 
 export type { Clock };
@@ -167,7 +167,7 @@ export interface Peers {
 }
 
 /** Sends reports over the connections that controllers have opened to this worker. */
-export interface Controllers {
+export interface ControllerConnections {
   send(controller: string, report: WorkerReport): void;
 }
 
@@ -203,7 +203,7 @@ export interface LocalReplicas {
    */
   readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangesCallback): void;
   /** Reads committed entries from any replica that still has them. */
-  readHistory(partition: number, read: HistoryRead, done: HistoryReadCallback): void;
+  readHistory(partition: number, read: LogRangeRead, done: LogRangeCallback): void;
   /**
    * Returns the time of the partition's replicated clock (the log time) in milliseconds, or null if this
    * worker is not the partition's primary.
@@ -326,7 +326,7 @@ export interface WorkerOptions {
   peers: Peers;
   /** Returns the bytes queued for a peer, excluding low-priority messages. Defaults to 0. */
   queuedTo?: (peer: WorkerId) => number;
-  controllers: Controllers;
+  controllers: ControllerConnections;
   /** Restores this worker's database files from a backup. If omitted, the worker cannot do that. */
   restorer?: Restorer;
   /** Handles the controller's backup commands. If omitted, this worker cannot write backups. */

@@ -20,7 +20,7 @@ import {
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
 import { readSettings } from '../platform/process-lifecycle.js';
 import { validateCronExpression } from './backup/cron-schedule.js';
-import { parseWorker } from './worker-list.js';
+import { parseWorkerEntry } from './worker-list.js';
 import { parseRestoreSpec } from '../core/backup/restore-spec.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import type { Limits } from '../core/limits.js';
@@ -77,7 +77,7 @@ export const controllerSettings = {
   workers: listSetting({
     description: 'comma-separated workers, each as ID@HOST:PEERPORT:CLIENTPORT[/ZONE] (required)',
     placeholder: 'LIST',
-    parseItem: parseWorker,
+    parseItem: parseWorkerEntry,
   }),
   partitions: integerSetting({
     description: 'number of partitions, a power of two; cannot be changed after the cluster is created',

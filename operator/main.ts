@@ -51,13 +51,13 @@ import { StartupError } from '../platform/startup-error.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
-import { streamSettings } from '../platform/stream/framed-stream.js';
+import { createStreamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import type { Server } from 'node:http';
 import { emptyPartitionCounts, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ControllerView } from '../core/control/status/controller-view.js';
-import { restartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
+import { assessRestartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { SettingValues } from '../platform/configuration/setting.js';
 import { createActivityFetcher } from './status-page/activity-poller.js';
@@ -100,7 +100,7 @@ function connectWorkers(
 ): TcpWorkerConnections {
   const options: DialerOptions = {
     self: { role: 'controller', ...self, storeId: '', bootCount: 0, pid: process.pid },
-    settings: streamSettings(limits, timers, new EndOfTickScheduler(), metrics.traffic),
+    settings: createStreamSettings(limits, timers, new EndOfTickScheduler(), metrics.traffic),
     connectTimeoutMs: limits.peerConnectTimeoutMs,
     helloTimeoutMs: limits.peerIdleTimeoutMs,
     keys,
@@ -202,7 +202,7 @@ function createLocalStatusPage(dataDir: string, options: StatusPageOptions): Sta
 }
 
 function safetyOf(controllerView: ControllerView | null): RestartSafety[] | null {
-  return controllerView?.view ? restartSafety(controllerView) : null;
+  return controllerView?.view ? assessRestartSafety(controllerView) : null;
 }
 
 function dataBrowserOf({ workers }: ClusterStatus): string | null {

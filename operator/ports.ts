@@ -33,7 +33,7 @@ export type ProcessExitWatcher = (address: Address, ended: () => void) => () => 
  * Opaque identifier of one stored version of the ring configuration, used for compare-and-swap like a
  * Kubernetes resourceVersion.
  */
-export type Revision = string;
+export type RingRevision = string;
 
 /** Linearizable storage for the ring configuration. Reads are never served from a cache. */
 export interface RingStore {
@@ -45,7 +45,7 @@ export interface RingStore {
    *   exists.
    */
   swap(
-    expected: Revision | null,
+    expected: RingRevision | null,
     record: RingRecord,
     notes: RingMetadata,
     done: (result: RingUpdateOutcome) => void,

@@ -17,7 +17,7 @@ import {
   installOriginGuard,
   installFallbackHandlers,
   addGetRoute,
-  jsonResponse,
+  sendJson,
   rejectOtherMethods,
   sendResponse,
 } from '../platform/http/probe-routes.js';
@@ -89,7 +89,7 @@ function createApp(options: StatusServerOptions): Express {
   installOriginGuard(app, new OriginGuard(allowedOrigins));
   addGetRoute(app, '/v1/status', (_request, response) => {
     const { workers, ...status } = source.status();
-    jsonResponse(response, {
+    sendJson(response, {
       ...status,
       workers: workers.map((worker) => ({ ...worker, pid: source.pidOf(worker.id) })),
       reportedBy: id,
@@ -101,12 +101,12 @@ function createApp(options: StatusServerOptions): Express {
     if (workers === null)
       throw new KvorumError('unavailable', 'This controller is a standby, or has not loaded the ring yet.');
     const summary = formatRestartSafety(workers);
-    jsonResponse(response, { summary, workers, backup: source.backup?.(), reportedBy: id });
+    sendJson(response, { summary, workers, backup: source.backup?.(), reportedBy: id });
   });
   addGetRoute(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();
     if (ring === null) throw new KvorumError('unavailable', noRing);
-    jsonResponse(response, ring);
+    sendJson(response, ring);
   });
   addGetRoute(app, '/ui/', (request, response) => {
     const address = source.dataBrowser();

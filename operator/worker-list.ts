@@ -13,7 +13,7 @@ const item =
  *
  * @throws SettingError if the entry is malformed or a port is out of range.
  */
-export function parseWorker(text: string): ExpectedWorker {
+export function parseWorkerEntry(text: string): ExpectedWorker {
   const parts = item.exec(text);
   if (parts === null) throw new SettingError(`must contain items of the form ${form}, not '${text}'`);
   const [, id = '', address, name = '', peerPort, clientPort, zone = ''] = parts;
@@ -25,7 +25,7 @@ export function parseWorker(text: string): ExpectedWorker {
   return { ...worker, ready: null, desiredState: 'stay' };
 }
 
-export function formatWorker(worker: ExpectedWorker): string {
+export function formatWorkerEntry(worker: ExpectedWorker): string {
   const zone = worker.zone === '' ? '' : `/${worker.zone}`;
   return `${worker.id}@${hostAndPort(worker.host, worker.peerPort)}:${worker.clientPort}${zone}`;
 }

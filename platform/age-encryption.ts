@@ -32,7 +32,7 @@ export async function generateAgeKeyPair(): Promise<AgeKeyPair> {
 }
 
 /** Whether `text` is a valid age public key. */
-export function isRecipient(text: string): boolean {
+export function isAgePublicKey(text: string): boolean {
   try {
     new Encrypter().addRecipient(text);
     return true;
@@ -62,7 +62,7 @@ export function parseAgeIdentities(text: string): string[] {
 }
 
 /** Encrypts `content` to the public keys in `recipients`. */
-export async function encryptTo(recipients: readonly string[], content: Uint8Array): Promise<Uint8Array> {
+export async function ageEncrypt(recipients: readonly string[], content: Uint8Array): Promise<Uint8Array> {
   const encrypter = new Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
   return encrypter.encrypt(content);

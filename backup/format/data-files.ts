@@ -3,7 +3,7 @@
  * readable without a private key, such as manifests, bypasses this module.
  */
 import { Readable } from 'node:stream';
-import { AgeError, decryptStream, encryptTo } from '../../platform/age-encryption.js';
+import { AgeError, decryptStream, ageEncrypt } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { putAndVerify, TargetError, type BackupTarget } from '../targets/target.js';
 
@@ -34,7 +34,7 @@ export async function writeDataFile(
 ): Promise<StoredFileInfo> {
   const recipients = target.keys?.recipients ?? [];
   const isUnencrypted = recipients.length === 0;
-  const stored = isUnencrypted ? content : await encryptTo(recipients, content);
+  const stored = isUnencrypted ? content : await ageEncrypt(recipients, content);
   const storedName = isUnencrypted ? name : name + encryptedExtension;
   const sha256 = await putAndVerify(target, storedName, stored);
   return { name: storedName, bytes: stored.length, sha256 };

@@ -1,7 +1,7 @@
 /** Format of backup data files: small gzip-compressed SQLite databases that `gunzip` and `sqlite3` can open. */
 
 /** SQLite `application_id` of each kind of file: 'KVpb' and 'KVpt'. */
-export const fileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
+export const backupFileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
 export const schemaVersion = 1;
 
 /**
@@ -18,7 +18,7 @@ const idempotencyColumns = `epoch INTEGER NOT NULL,
   -- Set only for a transaction.
   result BLOB`;
 
-export const schemas = {
+export const backupFileSchemas = {
   partition: `
 CREATE TABLE about (
   partition INTEGER NOT NULL,

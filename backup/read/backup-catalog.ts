@@ -5,13 +5,13 @@
  * The catalog selects a recovery point (a backup plus, optionally, the archived log after it) and checks its
  * files. If they are corrupt, it finds the latest recovery point that is intact.
  */
-import * as choose from '../../core/backup/choose-backup.js';
+import * as choose from '../../core/backup/select-recovery-point.js';
 import type {
   SelectionError,
   TimelineScope,
   StoredBackup,
   RecoveryTarget,
-} from '../../core/backup/choose-backup.js';
+} from '../../core/backup/select-recovery-point.js';
 import type { RestorePoint } from '../../core/backup/restore-point.js';
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { logArchiveDirectory, joinTargetPath } from '../../core/backup/target-layout.js';

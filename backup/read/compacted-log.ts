@@ -9,7 +9,7 @@ import Database from 'better-sqlite3';
 import type { ArchivedLogFile, RestorePoint } from '../../core/backup/restore-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import { logArchiveDirectory } from '../../core/backup/target-layout.js';
-import { fileKinds, schemaVersion } from '../format/schema.js';
+import { backupFileKinds, schemaVersion } from '../format/schema.js';
 import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
 import type { BackupTarget } from '../targets/target.js';
@@ -128,7 +128,7 @@ function mergeFile(
   try {
     const kind = compacted.pragma('part.application_id', { simple: true });
     const version = compacted.pragma('part.user_version', { simple: true });
-    if (kind !== fileKinds.tail || version !== schemaVersion)
+    if (kind !== backupFileKinds.tail || version !== schemaVersion)
       throw new CorruptBackupError(`${name} is not a log archive file, or was written by a later release.`);
     compacted.exec(`BEGIN; ${mergeChangesSql}`);
     compacted.prepare(mergeIdempotencyRecordsSql).run(idempotencyTtlMs);

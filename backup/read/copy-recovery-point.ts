@@ -1,5 +1,5 @@
 /** Copies the files of one recovery point to another target. */
-import { backupRecoveryPoint, type RecoveryTarget } from '../../core/backup/choose-backup.js';
+import { backupRecoveryPoint, type RecoveryTarget } from '../../core/backup/select-recovery-point.js';
 import { manifestFileName, joinTargetPath } from '../../core/backup/target-layout.js';
 import type { BackupCatalog } from './backup-catalog.js';
 import { readEntireFile, type BackupTarget } from '../targets/target.js';

@@ -12,7 +12,7 @@ import Database from 'better-sqlite3';
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { joinTargetPath } from '../../core/backup/target-layout.js';
 import { AgeError } from '../../platform/age-encryption.js';
-import { fileKinds, schemaVersion } from '../format/schema.js';
+import { backupFileKinds, schemaVersion } from '../format/schema.js';
 import { readDataFile } from '../format/data-files.js';
 import { isMissingFile, storedSha256, TargetError, type BackupTarget } from '../targets/target.js';
 
@@ -90,7 +90,7 @@ export class DownloadedFiles {
     this.databases.set(file.name, database);
     const kind = database.pragma('application_id', { simple: true });
     const version = database.pragma('user_version', { simple: true });
-    if (kind !== fileKinds[file.kind] || version !== schemaVersion)
+    if (kind !== backupFileKinds[file.kind] || version !== schemaVersion)
       throw new CorruptBackupError(
         `${file.name} does not have the type listed in its manifest, or was written by a later release.`,
       );

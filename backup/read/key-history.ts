@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../core/backup/select-recovery-point.js';
 import type { ArchivedLogFile, RestorePoint } from '../../core/backup/restore-point.js';
 import { logArchiveDirectory } from '../../core/backup/target-layout.js';
 import { timelineTimeRange, type Timeline } from '../../core/backup/timelines.js';

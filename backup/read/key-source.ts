@@ -1,6 +1,6 @@
 /** Reads the keys of a backup in batches, for restoring them into a running cluster. */
 import { Buffer } from 'node:buffer';
-import type { RecoveryTarget } from '../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../core/backup/select-recovery-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
 import { formatRecoveryPoint, type RecoveryPointRef } from '../../core/backup/recovery-window.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';

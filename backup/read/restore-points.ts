@@ -3,7 +3,7 @@ import {
   belongsToTimeline,
   isCoveredByBackup,
   parseRestorePoint,
-  coversRestorePoint,
+  canRollForwardTo,
   type RestorePoint,
 } from '../../core/backup/restore-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
@@ -151,7 +151,7 @@ export async function restorePointsAfterBackup(
   const last = await read(to);
   const problem = checkBackupFormat(to.name, last);
   if (problem !== null) throw new CorruptBackupError(problem);
-  if (!coversRestorePoint(backup, last))
+  if (!canRollForwardTo(backup, last))
     throw new CorruptBackupError(`The log archive is not contiguous from backup ${backup.id} to ${to.name}.`);
   const upToTarget = timelinePoints.slice(0, timelinePoints.findIndex(({ name }) => name === to.name) + 1);
   const inRange = upToTarget.filter(({ number }) => number >= last.first);

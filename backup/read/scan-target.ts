@@ -1,6 +1,6 @@
 /** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
 import { basename, dirname } from 'node:path/posix';
-import type { StoredBackup } from '../../core/backup/choose-backup.js';
+import type { StoredBackup } from '../../core/backup/select-recovery-point.js';
 import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata.js';
 import * as names from '../../core/backup/target-layout.js';

@@ -10,7 +10,7 @@ import {
 } from '../../core/backup/backup-message.js';
 import { totalBackupBytes, parseManifest, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata.js';
-import { coversRestorePoint } from '../../core/backup/restore-point.js';
+import { canRollForwardTo } from '../../core/backup/restore-point.js';
 import {
   expiredManifestFileName,
   isBackupId,
@@ -93,7 +93,7 @@ async function listLogArchive(
   const newestMs = files.reduce((newest, { changedAtMs }) => Math.max(newest, changedAtMs), 0);
   const restorePoints = await listRestorePoints(target, directory);
   const ranges = (await readLogRanges(target, directory, restorePoints)).map(({ last }) => {
-    const bases = backups.filter((backup) => coversRestorePoint(backup, last));
+    const bases = backups.filter((backup) => canRollForwardTo(backup, last));
     return { toMs: last.wallMs, baseIds: new Set(bases.map(({ id }) => id)) };
   });
   return { files, ranges, endMs: files.length === 0 ? wallMs : Math.min(wallMs, newestMs) };

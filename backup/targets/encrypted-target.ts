@@ -1,7 +1,7 @@
 /** Wraps a target with the keys that `data-files.ts` uses to encrypt and decrypt its files. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { parseAgeIdentities, isRecipient } from '../../platform/age-encryption.js';
+import { parseAgeIdentities, isAgePublicKey } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { TargetError, type BackupKeys, type BackupTarget } from './target.js';
 
@@ -27,7 +27,7 @@ export function loadBackupKeys(
   environment: NodeJS.ProcessEnv = process.env,
 ): BackupKeys {
   // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
-  const invalid = recipients.find((text) => !isRecipient(text));
+  const invalid = recipients.find((text) => !isAgePublicKey(text));
   if (invalid !== undefined)
     throw new TargetError('refused', `${invalid} is not a valid age public key (expected age1…)`);
   return { recipients, identities: readIdentities(environment[decryptionKeyVariable] ?? '') };

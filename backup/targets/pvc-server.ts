@@ -9,7 +9,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createNetServer, type Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
-import { accept } from '../../platform/stream/transport.js';
+import { acceptPeer } from '../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { DirectoryTarget } from './directory-target.js';
 import { TargetError, type TargetErrorKind, type StoredFile } from './target.js';
@@ -33,7 +33,7 @@ export function createPvcServer(directory: DirectoryTarget, keys: ClusterKeys): 
   const server = createServer(options, (request, response) => void serve(directory, request, response));
   return createNetServer((socket) => {
     const reject = () => socket.destroy();
-    accept(socket, keys, handshakeTimeoutMs, (transport) => server.emit('connection', transport), reject);
+    acceptPeer(socket, keys, handshakeTimeoutMs, (transport) => server.emit('connection', transport), reject);
   });
 }
 

@@ -14,7 +14,7 @@ import {
   type S3ClientConfig,
 } from '@aws-sdk/client-s3';
 import { describeTarget, type S3Location } from '../../core/backup/target-spec.js';
-import { credentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { backupCredentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { TargetError, type TargetErrorKind, type StoredFile, type BackupTarget } from './target.js';
 
 const connectTimeoutMs = 5_000;
@@ -132,7 +132,7 @@ function toTargetError(error: unknown, action: string): TargetError {
  * process that opens the target reads them, so rotating them needs no worker restart.
  */
 function loadCredentials(): void {
-  const directory = process.env[credentialsVariable] ?? '';
+  const directory = process.env[backupCredentialsVariable] ?? '';
   if (directory === '' || !existsSync(directory)) return;
   for (const name of readdirSync(directory))
     if (/^AWS_[A-Z_]+$/.test(name))

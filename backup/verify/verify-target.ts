@@ -7,7 +7,7 @@ import {
   listClusterIds,
   backupRecoveryPoint,
   type RecoveryTarget,
-} from '../../core/backup/choose-backup.js';
+} from '../../core/backup/select-recovery-point.js';
 import { totalBackupBytes, missingPartitions } from '../../core/backup/manifest.js';
 import {
   formatRecoveryPoint,

@@ -9,16 +9,16 @@ import { AccessError, InvalidRequestError, UnavailableError } from '../../client
 import { createWriteAccessProof } from '../../platform/access/write-access-challenge.js';
 import {
   checkNoInlinePrivateKey,
-  exportDecryptionKey,
+  setDecryptionKeyVariable,
 } from '../../platform/configuration/backup-identity-setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
 import { withPrivateDirectory } from '../../platform/private-directory.js';
 import { runCommand } from '../subprocess.js';
-import { findController, isLoopback, type ControllerOptions } from '../connection/controller-discovery.js';
+import { findController, isLoopbackUrl, type ControllerOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
-import { parseResponse } from '../connection/legacy-responses.js';
+import { parseCompatibleJson } from '../connection/legacy-responses.js';
 import { sharedHelp, type ActionFactory } from './definition.js';
 
 interface BackupCommandOptions extends ControllerOptions {
@@ -114,7 +114,7 @@ function credentialsFor(controller: string, options: ConnectionOptions): Record<
   if (token === undefined) return {};
   const url = new URL(controller);
   const usesTls = resolveEndpoints(options).some((endpoint) => endpoint.startsWith('https:'));
-  if (usesTls && url.protocol === 'http:' && !isLoopback(url))
+  if (usesTls && url.protocol === 'http:' && !isLoopbackUrl(url))
     throw new UsageError(
       `refusing to send KVORUM_TOKEN to ${controller} without TLS; run this command on the controller's host`,
     );
@@ -154,7 +154,7 @@ async function requestController<Answer>(url: string, body?: object, credentials
   try {
     const signal = AbortSignal.timeout(requestTimeoutMs);
     response = await fetch(url, { ...post, signal, redirect: 'manual' });
-    parsed = parseResponse(await response.text());
+    parsed = parseCompatibleJson(await response.text());
   } catch (cause) {
     const message = `Cannot reach the controller at ${url}; specify its URL with --controller`;
     throw new UnavailableError(message, { code: 'no-response', applied: 'nothing', cause });
@@ -185,7 +185,7 @@ export interface VerifyBackupOptions extends ConnectionOptions {
 export function useDecryptionKey(backupIdentity = ''): void {
   const problem = checkNoInlinePrivateKey();
   if (problem !== '') throw new UsageError(problem);
-  exportDecryptionKey(backupIdentity);
+  setDecryptionKeyVariable(backupIdentity);
 }
 
 export async function verifyBackups(

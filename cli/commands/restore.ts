@@ -4,12 +4,12 @@
  */
 import { tmpdir } from 'node:os';
 import { Option, type Command } from 'commander';
-import type { BatchResult, KeyRestoreTotals } from '../../backup/index.js';
+import type { KeyBatchResult, KeyRestoreTotals } from '../../backup/index.js';
 import { importKeys, KvorumError, UnknownOutcomeError, type ImportResult } from '../../client/src/index.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { formatRestoreSummary } from '../../platform/restore-summary.js';
 import { runningClusterId, defaultBackupTarget, useDecryptionKey } from './backup.js';
-import { findController, isLoopback } from '../connection/controller-discovery.js';
+import { findController, isLoopbackUrl } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
 import {
@@ -83,12 +83,12 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
 async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
   const controller = await findController(options);
   const target = controller === null ? null : await defaultBackupTarget(controller).catch(() => null);
-  const isLocal = controller !== null && isLoopback(new URL(controller));
+  const isLocal = controller !== null && isLoopbackUrl(new URL(controller));
   if (target !== null && (isLocal || target.startsWith('s3://'))) return target;
   throw new UsageError('specify the backup target with --from DIR or --from s3://BUCKET/PREFIX');
 }
 
-function toBatchResult(result: ImportResult): BatchResult {
+function toBatchResult(result: ImportResult): KeyBatchResult {
   const { created, replaced, unchanged, skipped, ownerMissing, sampleKeys } = result;
   return {
     counts: { created, replaced, equal: unchanged, kept: skipped, ownerless: ownerMissing },

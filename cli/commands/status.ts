@@ -9,7 +9,7 @@ import {
   controllerUnreachableDiagnostic,
   diagnoseKey,
   isClusterAvailable,
-  isWritable,
+  isKeyWritable,
   diagnoseStatus,
   type ExplainResponse,
   type Diagnostic,
@@ -120,7 +120,7 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
     const location = `${JSON.stringify(view.key)} is in partition ${view.partition} (reported by ${view.reportedBy})`;
     await writeData(`${location}\n\n${table}${formatDiagnostics(findings)}`);
   }
-  return isWritable(view) ? 'done' : 'no';
+  return isKeyWritable(view) ? 'done' : 'no';
 }
 
 function fetchWorkerStatus<View>(options: ConnectionOptions, path: string, timeoutMs: number): Promise<View> {

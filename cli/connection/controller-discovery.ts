@@ -44,7 +44,7 @@ async function fetchReportedController(worker: string, fetch: AgentFetch): Promi
   const { livePage } = (await response.json()) as { livePage?: unknown };
   if (typeof livePage !== 'string') return null;
   const reported = new URL(livePage);
-  if (isLoopback(reported)) reported.hostname = new URL(worker).hostname;
+  if (isLoopbackUrl(reported)) reported.hostname = new URL(worker).hostname;
   return reported.origin;
 }
 
@@ -58,6 +58,6 @@ async function isControllerOf(worker: string, controller: string): Promise<boole
   }
 }
 
-export function isLoopback({ hostname }: URL): boolean {
+export function isLoopbackUrl({ hostname }: URL): boolean {
   return hostname === 'localhost' || hostname === '[::1]' || hostname.startsWith('127.');
 }

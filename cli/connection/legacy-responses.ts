@@ -23,7 +23,7 @@ const values = new Map<string, string | null>([
 ]);
 
 /** Parses a JSON response, and translates the former names that the CLI reads. Throws `SyntaxError`. */
-export function parseResponse(text: string): unknown {
+export function parseCompatibleJson(text: string): unknown {
   return JSON.parse(text, (_name, parsed: unknown) => {
     if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return parsed;
     const fields = Object.entries(parsed).map(([former, value]: [string, unknown]) => {

@@ -8,7 +8,7 @@ import {
 } from '../../client/src/index.js';
 import { getRequest, type AgentFetch } from './http-agent-fetch.js';
 import { readToken } from './connection-options.js';
-import { parseResponse } from './legacy-responses.js';
+import { parseCompatibleJson } from './legacy-responses.js';
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const maxRequestMs = 3_000;
@@ -82,7 +82,7 @@ async function requestStatus<View>(
 
 function parseIfJson(text: string): unknown {
   try {
-    return parseResponse(text);
+    return parseCompatibleJson(text);
   } catch (error) {
     if (error instanceof SyntaxError) return null;
     throw error;

@@ -12,7 +12,7 @@ import { ensureLocalCertificate } from './local-certificate.js';
 import { checkPortsFree } from './port-check.js';
 import { planProcesses } from './process-plan.js';
 import { formatFullyReplicatedNotice, formatWelcome } from './welcome.js';
-import { exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
+import { setDecryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
 import { stopOnHangUp } from '../../platform/process-lifecycle.js';
@@ -24,7 +24,7 @@ const duplicateSignalMs = 500;
 
 const { values: configured, given, warnings } = readLauncherConfiguration();
 for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
-exportDecryptionKey(configured.backupIdentity);
+setDecryptionKeyVariable(configured.backupIdentity);
 const directory = path.resolve(configured.dataDir);
 const data = openDataDirectory(configured);
 const values = { ...configured, workers: data.workers };

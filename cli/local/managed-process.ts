@@ -12,7 +12,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, openSync, renameSync, statSync, truncateSync } from 'node:fs';
 import path from 'node:path';
 import {
-  credentialsVariable,
+  backupCredentialsVariable,
   decryptionKeyVariable,
 } from '../../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
@@ -30,7 +30,7 @@ export interface ManagedProcessOptions {
 
 /** A log file is rotated when it exceeds this size. One previous file is kept. */
 const maxLogBytes = 16 * 1024 * 1024;
-const secrets: ReadonlySet<string> = new Set([credentialsVariable, decryptionKeyVariable]);
+const secrets: ReadonlySet<string> = new Set([backupCredentialsVariable, decryptionKeyVariable]);
 const logCheckMs = 60_000;
 const root = path.resolve(import.meta.dirname, '../..');
 

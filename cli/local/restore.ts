@@ -8,7 +8,7 @@ import path from 'node:path';
 import { preflightRestore } from '../../backup/index.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
-import { exportDecryptionKey } from '../../platform/configuration/backup-identity-setting.js';
+import { setDecryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { defaultValues } from '../../platform/configuration/setting.js';
 import { failureExitCode, stopOnHangUp } from '../../platform/process-lifecycle.js';
@@ -27,7 +27,7 @@ const interruptedMessage = 'Restore interrupted. Run the same command to resume.
 const failureTimeoutMs = 15_000;
 
 const { values, given } = readRestoreSettings();
-exportDecryptionKey(values.backupIdentity);
+setDecryptionKeyVariable(values.backupIdentity);
 const directory = path.resolve(values.dataDir);
 const data = await openDataDirectory();
 const restartOptions = { restart: true, restartDelayMs: 500 };

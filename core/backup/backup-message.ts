@@ -24,7 +24,7 @@ const partitionsMax = 65_536;
 const filesMax = 1_000_000;
 const partitions = list(partitionCodec, partitionsMax);
 /** The fields that locate the files of a backup or log archive session. */
-export const targetLocation = {
+export const targetLocationFields = {
   /** ID of the backup or log archiving session. A new controller starts a new session. */
   run: identifierCodec,
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
@@ -46,7 +46,7 @@ const file = struct({
 });
 
 /** Command to write the rows of these partitions, and every entry committed in them from now on. */
-const archive = struct({ ...targetLocation, id, partitions });
+const archive = struct({ ...targetLocationFields, id, partitions });
 /**
  * Command to write the committed entries up to the given positions, which may be ahead of the worker's
  * replica. A `seq` of 0 means the replica's current position.
@@ -57,13 +57,13 @@ const finish = struct({
   items: list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax),
 });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
-const publish = struct({ ...targetLocation, id, manifest: bytes(messageBytesMax) });
+const publish = struct({ ...targetLocationFields, id, manifest: bytes(messageBytesMax) });
 /** Command that ends the backup session. The worker discards its state for that session. */
 const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
 const survey = struct({
-  ...targetLocation,
+  ...targetLocationFields,
   wallMs: timeCodec,
   /** The ID of the backup in progress; '' if there is none. */
   busy: id,
@@ -76,7 +76,7 @@ const survey = struct({
  * It may be sent only to workers that advertise the `rpo` capability.
  */
 const prune = struct({
-  ...targetLocation,
+  ...targetLocationFields,
   wallMs: timeCodec,
   busy: id,
   logMs: optional(timeCodec),

@@ -18,12 +18,12 @@ import {
   stringEnum,
   type Decoded,
 } from '../protocol/wire/wire.js';
-import { targetLocation } from './backup-message.js';
+import { targetLocationFields } from './backup-message.js';
 
 const partitionsMax = 65_536;
 const rangesMax = 1_000_000;
 const location = {
-  ...targetLocation,
+  ...targetLocationFields,
   /**
    * Number that changes with every confirmed data loss (see `RestorePoint.branch`). Entries that were
    * archived under another number are not part of this archive.

@@ -3,8 +3,8 @@
  * between a backup and the latest restore point that the log archive reaches from it. Times that are
  * ambiguous or fall into a gap are rejected.
  */
-import type { StoredBackup } from './choose-backup.js';
-import { coversRestorePoint, type RestorePoint } from './restore-point.js';
+import type { StoredBackup } from './select-recovery-point.js';
+import { canRollForwardTo, type RestorePoint } from './restore-point.js';
 import { logArchiveDirectory } from './target-layout.js';
 
 /** A restore point, as described by its file name. */
@@ -67,7 +67,7 @@ function listBaseBackups(
   return backups
     .filter((backup) => parentTimelineDirectory(backup.directory) === directory)
     .filter((backup) => cutTimeOf(backup) >= keptFromMs)
-    .filter(({ manifest }) => manifest.mark !== null && coversRestorePoint(manifest, last))
+    .filter(({ manifest }) => manifest.mark !== null && canRollForwardTo(manifest, last))
     .sort((a, b) => cutTimeOf(b) - cutTimeOf(a));
 }
 

@@ -117,7 +117,7 @@ export function belongsToTimeline({ timeline }: RestorePoint, { clusterId, life 
 type BaseBackup = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;
 
 /** Returns whether the archive contains every entry committed between the backup and the restore point. */
-export function coversRestorePoint(backup: BaseBackup, { fromEpoch, partitions }: RestorePoint): boolean {
+export function canRollForwardTo(backup: BaseBackup, { fromEpoch, partitions }: RestorePoint): boolean {
   if (backup.outcome !== 'good' || backup.partitionCount !== partitions.length) return false;
   if (!isRuleEnabled('replay-without-gaps')) return true;
   return (

@@ -192,7 +192,7 @@ export function logRetentionCutoffMs(
   return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));
 }
 
-export interface LogFile {
+export interface StoredLogFile {
   name: string;
   /** Modification time on the target's clock. */
   changedAtMs: number;
@@ -206,7 +206,7 @@ export interface LogFile {
  * unavailable in between. It is always newer than the restore point two before that one, which therefore
  * determines the cutoff.
  */
-export function planLogDeletion(files: readonly LogFile[], neededFromMs: number): string[] {
+export function planLogDeletion(files: readonly StoredLogFile[], neededFromMs: number): string[] {
   const restorePoints = files.flatMap((file) => {
     const parsed = parseRestorePointFileName(file.name);
     return parsed === null ? [] : [{ ...file, number: parsed.number }];

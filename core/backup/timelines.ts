@@ -5,7 +5,7 @@
  * cluster starts a new timeline when it is restored, moved or cloned. Timelines that follow each other form
  * one history. Timelines that were written at the same time are a fork, and the user must choose one.
  */
-import type { StoredBackup } from './choose-backup.js';
+import type { StoredBackup } from './select-recovery-point.js';
 import { toSafePathSegment } from './target-layout.js';
 import { parentTimelineDirectory, type RestorePointFile } from './recovery-window.js';
 

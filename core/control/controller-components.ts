@@ -5,7 +5,7 @@
 import type { LogFields } from '../log-event.js';
 import { ConsistentCutCoordinator } from '../backup/consistent-cut-coordinator.js';
 import type { Limits } from '../limits.js';
-import { PolicyPublisher } from './policy-publisher.js';
+import { PolicyPublisher } from './access-policy-publisher.js';
 import type { EffectEmitter } from './control-event.js';
 import type { ReconfigurationOutcome } from './reconfiguration-task.js';
 import { DesiredTopology, type ConfiguredTopology } from './planning/desired-topology.js';

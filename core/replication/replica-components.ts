@@ -20,12 +20,12 @@ import { Handover } from './roles/handover.js';
 import { Leadership } from './roles/leadership.js';
 import { RingReconciler } from './roles/ring-reconciler.js';
 import type { ReplicaContext } from './state/replica-context.js';
-import { Applier } from './table/applier.js';
+import { TableApplier } from './table/applier.js';
 
 export type ReplicaComponents = Readonly<ReturnType<typeof createReplicaComponents>>;
 
 export function createReplicaComponents(context: ReplicaContext) {
-  const applier = new Applier(context);
+  const applier = new TableApplier(context);
   const snapshots = new SnapshotSender(context);
   const reads = new ReadHandler(context);
   const writes = new WriteHandler(context, applier, reads);

@@ -19,14 +19,14 @@ import type {
 } from '../protocol/model/operation.js';
 import type { PeerMessage } from '../protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../protocol/messages/change-feed-message.js';
-import type { HistoryRead } from '../protocol/messages/history.js';
+import type { LogRangeRead } from '../protocol/messages/history-message.js';
 import type { RangeRead, TableRange } from '../protocol/messages/range-read.js';
 import { decodeRing } from '../protocol/wire/ring-codec.js';
 import { parseDeploymentId, hasCapability } from '../protocol/model/boot-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { notApplied, checkCanServe } from './primary/admission.js';
-import type { ChangesCallback, HistoryReadCallback } from './primary/change-feed-reads.js';
+import type { ChangesCallback, LogRangeCallback } from './primary/change-feed-reads.js';
 import { QueueReader } from './primary/queue-reads.js';
 import type { RangeCallback } from './primary/range-reads.js';
 import type { ReadMode } from './primary/read-lease.js';
@@ -41,7 +41,7 @@ import type { DiskSpace } from './state/disk-pressure.js';
 import type { Effect, ReadCallback, WriteCallback } from './state/effect.js';
 import { advanceUptime, resetLogTimeFromEntry, resetLogTime, nextLogTime } from './state/log-time.js';
 import type { ReplicaStats } from './state/replica-stats.js';
-import { recoveredReplica, type Replica } from './state/replica.js';
+import { replicaFromRecovered, type Replica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
 import { isAllowedFromNonMember } from './non-member-filter.js';
 
@@ -100,7 +100,8 @@ export class ReplicaMachine {
     this.controllerRouter = new ControllerCommandRouter(this.components);
     this.ticks = new ReplicaTimers(this.components);
     if (options.heldAccess !== undefined) this.components.access.open(options.heldAccess);
-    for (const found of recovered.replicas) context.replicas.set(found.partition, recoveredReplica(found));
+    for (const found of recovered.replicas)
+      context.replicas.set(found.partition, replicaFromRecovered(found));
     for (const run of recovered.peerRuns) context.peerBoots.remember(run);
   }
 
@@ -226,7 +227,7 @@ export class ReplicaMachine {
   }
 
   /** Reads committed entries. Any replica can serve this. */
-  readPast(at: ClockReading, partition: number, read: HistoryRead, done: HistoryReadCallback): Effect[] {
+  readPast(at: ClockReading, partition: number, read: LogRangeRead, done: LogRangeCallback): Effect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined) this.refuse(done, unservable);

@@ -16,7 +16,7 @@ export const slotsMax = 120;
 const firstBucketMs = 0.0625;
 const bucketsPerOctave = 4;
 /** Number of buckets. The last one also counts all latencies above its bound of about 19 seconds. */
-export const bucketCount = 74;
+export const latencyBucketCount = 74;
 
 /** The counts of one worker for one time slot. */
 export interface LatencySlotCounts {
@@ -35,7 +35,7 @@ export function timeSlotAt(wallMs: number): number {
 export function latencyBucketIndex(latencyMs: number): number {
   if (latencyMs <= firstBucketMs) return 0;
   const bucket = Math.ceil(Math.log2(latencyMs / firstBucketMs) * bucketsPerOctave);
-  return Math.min(bucket, bucketCount - 1);
+  return Math.min(bucket, latencyBucketCount - 1);
 }
 
 /** Returns the upper bound of a bucket, in milliseconds. */
@@ -46,10 +46,10 @@ function bucketEndMs(bucket: number): number {
 export class LatencyHistory {
   private readonly slots = new Float64Array(slotsMax).fill(-1);
   private readonly failures = new Float64Array(slotsMax);
-  private readonly writes = new Float64Array(slotsMax * bucketCount);
+  private readonly writes = new Float64Array(slotsMax * latencyBucketCount);
 
   acknowledged(wallMs: number, latencyMs: number): void {
-    const at = this.rowOf(wallMs) * bucketCount + latencyBucketIndex(latencyMs);
+    const at = this.rowOf(wallMs) * latencyBucketCount + latencyBucketIndex(latencyMs);
     this.writes[at] = (this.writes[at] ?? 0) + 1;
   }
 
@@ -65,7 +65,7 @@ export class LatencyHistory {
     for (let slot = Math.max(since, newest - slotsMax + 1); slot <= newest; slot += 1) {
       const row = slot % slotsMax;
       if (this.slots[row] !== slot) continue;
-      const counts = this.writes.subarray(row * bucketCount, (row + 1) * bucketCount);
+      const counts = this.writes.subarray(row * latencyBucketCount, (row + 1) * latencyBucketCount);
       const pairs = [...counts.entries()].filter(([, writes]) => writes > 0);
       slots.push({ slot, failed: this.failures[row] ?? 0, counts: pairs });
     }
@@ -78,7 +78,7 @@ export class LatencyHistory {
     if (this.slots[row] !== slot) {
       this.slots[row] = slot;
       this.failures[row] = 0;
-      this.writes.fill(0, row * bucketCount, (row + 1) * bucketCount);
+      this.writes.fill(0, row * latencyBucketCount, (row + 1) * latencyBucketCount);
     }
     return row;
   }
@@ -86,7 +86,7 @@ export class LatencyHistory {
 
 /** Merges the counts of several workers for one slot, and computes the quantiles. */
 export function mergeLatencySlots(slot: number, parts: readonly LatencySlotCounts[]): LatencySlot {
-  const totals = new Float64Array(bucketCount);
+  const totals = new Float64Array(latencyBucketCount);
   let failed = 0;
   let writes = 0;
   for (const part of parts) {

@@ -4,7 +4,7 @@
  * Log compaction waits for this reader only up to a limit, so entries can be gone by the next poll.
  */
 import type { Entry } from '../../core/protocol/wire/entry.js';
-import type { HistoryReadOutcome, HistoryRead } from '../../core/protocol/messages/history.js';
+import type { LogRangeOutcome, LogRangeRead } from '../../core/protocol/messages/history-message.js';
 import { retainLogAfterCursor } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packEntryGroups } from '../storage/entry-batch.js';
@@ -13,7 +13,7 @@ import { packEntryGroups } from '../storage/entry-batch.js';
 export interface CommittedEntrySource {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
-  readHistory(partition: number, read: HistoryRead, done: (outcome: HistoryReadOutcome) => void): void;
+  readHistory(partition: number, read: LogRangeRead, done: (outcome: LogRangeOutcome) => void): void;
 }
 
 export interface CommittedFeedOptions {
@@ -137,7 +137,7 @@ export class CommittedFeed {
     });
   }
 
-  private entriesToSend(partition: number, fromSeq: number, outcome: HistoryReadOutcome): readonly Entry[] {
+  private entriesToSend(partition: number, fromSeq: number, outcome: LogRangeOutcome): readonly Entry[] {
     if (outcome.type === 'notApplied' && outcome.reason === 'overloaded') return [];
     const entries = outcome.type === 'found' ? outcome.entries : [];
     const firstSeq = entries[0]?.seq ?? null;

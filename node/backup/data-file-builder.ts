@@ -2,7 +2,7 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import Database from 'better-sqlite3';
-import { fileKinds, schemas, schemaVersion } from '../../backup/format/schema.js';
+import { backupFileKinds, backupFileSchemas, schemaVersion } from '../../backup/format/schema.js';
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { StorageError } from '../storage/storage-error.js';
 
@@ -38,7 +38,7 @@ export class DataFileBuilder {
    *   together with the file.
    */
   constructor(
-    private readonly kind: keyof typeof schemas,
+    private readonly kind: keyof typeof backupFileSchemas,
     private readonly maxBytes: number,
     reader?: Database.Database,
   ) {
@@ -46,9 +46,9 @@ export class DataFileBuilder {
     this.schemaName = reader === undefined ? 'main' : 'temp';
     this.database.pragma('temp_store = MEMORY');
     this.database.pragma(`${this.schemaName}.journal_mode = OFF`);
-    this.database.pragma(`${this.schemaName}.application_id = ${fileKinds[kind]}`);
+    this.database.pragma(`${this.schemaName}.application_id = ${backupFileKinds[kind]}`);
     this.database.pragma(`${this.schemaName}.user_version = ${schemaVersion}`);
-    const schema = schemas[kind];
+    const schema = backupFileSchemas[kind];
     this.database.exec(reader === undefined ? schema : schema.replaceAll('CREATE ', 'CREATE TEMP '));
     this.database.exec('BEGIN');
   }

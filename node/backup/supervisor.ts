@@ -8,7 +8,7 @@ import path from 'node:path';
 import { sanitizeReason } from '../../core/backup/backup-message.js';
 
 /** A running child process. */
-export interface Child<ToChild> {
+export interface BackupChild<ToChild> {
   /** Sends a message, or drops it if the child has exited. */
   send(message: ToChild): void;
   /** Terminates the child. No callback is called afterwards. */
@@ -19,7 +19,7 @@ export interface Child<ToChild> {
 export type StartChild<ToChild, FromChild> = (
   onMessage: (message: FromChild) => void,
   onExit: (reason: string) => void,
-) => Child<ToChild>;
+) => BackupChild<ToChild>;
 
 export type ChildProcessRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
 
@@ -50,7 +50,7 @@ export function startChild(
   role: ChildProcessRole,
   onMessage: (message: unknown) => void,
   onExit: (reason: string) => void,
-): Child<object> {
+): BackupChild<object> {
   const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
   const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
     execArgv,

@@ -19,7 +19,7 @@ export class EventLoopBudget {
     private readonly perIteration: number,
     defer: (run: () => void) => void,
   ) {
-    this.scheduleRenewal = coalesce(defer, () => this.renew());
+    this.scheduleRenewal = oncePerIteration(defer, () => this.renew());
   }
 
   /**
@@ -53,7 +53,7 @@ export class EventLoopBudget {
 }
 
 /** Returns a function that schedules `run` with `defer`, unless it is scheduled already. */
-export function coalesce(defer: (run: () => void) => void, run: () => void): () => void {
+export function oncePerIteration(defer: (run: () => void) => void, run: () => void): () => void {
   let isScheduled = false;
   return () => {
     if (isScheduled) return;

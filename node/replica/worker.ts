@@ -8,7 +8,7 @@ import type { PeerBoot } from '../../core/protocol/messages/log-command.js';
 import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
-import type { HistoryRead } from '../../core/protocol/messages/history.js';
+import type { LogRangeRead } from '../../core/protocol/messages/history-message.js';
 import type { RangeRead } from '../../core/protocol/messages/range-read.js';
 import { quarantineTotals, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
 import { encodeTransactionResult } from '../../core/protocol/model/transaction.js';
@@ -29,11 +29,8 @@ import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerInbox, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
-import { TransactionMemoryBudget } from './value-budget.js';
-import type {
-  ChangesCallback,
-  HistoryReadCallback,
-} from '../../core/replication/primary/change-feed-reads.js';
+import { TransactionMemoryBudget } from './transaction-memory-budget.js';
+import type { ChangesCallback, LogRangeCallback } from '../../core/replication/primary/change-feed-reads.js';
 import type { RangeCallback } from '../../core/replication/primary/range-reads.js';
 import { notApplied } from '../../core/replication/primary/admission.js';
 
@@ -262,7 +259,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.readChanges(this.readClocks(), partition, epoch, read, done));
   }
 
-  readHistory(partition: number, read: HistoryRead, done: HistoryReadCallback): void {
+  readHistory(partition: number, read: LogRangeRead, done: LogRangeCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readPast(this.readClocks(), partition, read, done));
   }

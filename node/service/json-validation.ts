@@ -26,7 +26,7 @@ function describeIssue(issue: z.core.$ZodRawIssue): string {
  * @param itemName - Names the items of a value that is an array, such as `operation`.
  * @throws KvorumError `malformed-body` for the first problem, such as `do 2: ttl must be a number`.
  */
-export function validate<Output>(
+export function validateJson<Output>(
   schema: z.ZodType<Output>,
   value: unknown,
   where: string,

@@ -215,13 +215,16 @@ export type TransactionFailure = RejectedTransaction | StoreFailure;
 /** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
 export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
   Pick<TransactionResult, 'numbers' | 'rows'>;
-export type Evaluation = CommittedTransaction | TransactionFailure;
+export type TransactionEvaluation = CommittedTransaction | TransactionFailure;
 
 /**
  * The failure to report if the result of a transaction lacks data that the operation always produces, such as
  * the key of an enqueued job.
  */
-export const unexpectedResult: StoreFailure = { type: 'unknown', reason: 'the primary returned no result' };
+export const missingResultFailure: StoreFailure = {
+  type: 'unknown',
+  reason: 'the primary returned no result',
+};
 
 /** The result of a request whose idempotency key was already used for a different request. */
 export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempotency key was used before');
@@ -235,7 +238,7 @@ export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempo
 const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 
 /** Decodes the outcome of a transaction. */
-export function toEvaluation(outcome: WriteOutcome): Evaluation {
+export function toTransactionEvaluation(outcome: WriteOutcome): TransactionEvaluation {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
   const { outcome: cause = 'done', numbers = [], rows = [] } = decodeTransactionOutcome(outcome) ?? {};
   if (cause === 'noOwner' && numbers[0] === readsDeletedDependentCode)
@@ -250,8 +253,8 @@ export function runTransaction(
   idempotencyKey: string,
   caller: Caller,
   context: OperationContext,
-  done: (evaluation: Evaluation) => void,
+  done: (evaluation: TransactionEvaluation) => void,
 ): void {
   const operation = transactionOperation(transaction, idempotencyKey, context.limits);
-  context.write(caller, operation, (outcome) => done(toEvaluation(outcome)));
+  context.write(caller, operation, (outcome) => done(toTransactionEvaluation(outcome)));
 }

@@ -160,10 +160,10 @@ type Parsed<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 export function toPut(row: Parsed<typeof putShape>, where: string, limits: Limits): Put {
   const put: Put = {
     type: 'put',
-    key: toKey(row.key, where, limits.maxKeyBytes),
-    value: toValue(row, where, limits),
+    key: parseKeyField(row.key, where, limits.maxKeyBytes),
+    value: valueOfRow(row, where, limits),
     contentType: row.contentType ?? '',
-    condition: toCondition(row),
+    condition: conditionOfRow(row),
     expiry: toExpiry(row, where),
   };
   checkPut(put, where);
@@ -175,11 +175,11 @@ export function toPut(row: Parsed<typeof putShape>, where: string, limits: Limit
  * key can be longer than the current limit.
  */
 export function toDelete(row: Parsed<typeof deleteShape>, where: string): Delete {
-  return { type: 'delete', key: toKey(row.key, where), condition: toCondition(row) };
+  return { type: 'delete', key: parseKeyField(row.key, where), condition: conditionOfRow(row) };
 }
 
 /** Returns the bytes of a key. Throws `malformed-body` if there are more than `maxBytes`. */
-export function toKey(key: string, where: string, maxBytes = keyBytesUpperBound): Buffer {
+export function parseKeyField(key: string, where: string, maxBytes = keyBytesUpperBound): Buffer {
   const bytes = Buffer.from(key);
   if (bytes.length <= maxBytes) return bytes;
   const problem = `the key is ${bytes.length} bytes long, ${maxBytes} are allowed (--max-key-bytes)`;
@@ -187,7 +187,7 @@ export function toKey(key: string, where: string, maxBytes = keyBytesUpperBound)
 }
 
 /** Returns the bytes of a row's value. Throws `value-too-large`. */
-export function toValue(row: Parsed<typeof valueShape>, where: string, { maxValueBytes }: Limits): Buffer {
+export function valueOfRow(row: Parsed<typeof valueShape>, where: string, { maxValueBytes }: Limits): Buffer {
   const { value, valueBase64 = '' } = row;
   const bytes = value === undefined ? Buffer.from(valueBase64, 'base64') : Buffer.from(value);
   if (bytes.length <= maxValueBytes) return bytes;
@@ -199,14 +199,14 @@ export function toValue(row: Parsed<typeof valueShape>, where: string, { maxValu
  * Converts the `ifMatch`, `ifNoneMatch` or `ifAbsent` field of a validated JSON row to the condition of a
  * write.
  */
-export function toCondition(row: Parsed<typeof conditionalShape>): Condition {
+export function conditionOfRow(row: Parsed<typeof conditionalShape>): Condition {
   if (row.ifMatch !== undefined) return { type: 'ifMatch', versions: row.ifMatch };
   if (row.ifNoneMatch !== undefined) return { type: 'ifNoneMatch', versions: row.ifNoneMatch };
   return row.ifAbsent === true ? ifAbsent : unconditional;
 }
 
 function toExpiry({ ttl, owner }: Parsed<typeof putShape>, where: string): Expiry | null {
-  if (owner !== undefined) return { type: 'owner', owner: toKey(owner, `${where}, owner`) };
+  if (owner !== undefined) return { type: 'owner', owner: parseKeyField(owner, `${where}, owner`) };
   if (ttl === undefined) return null;
   return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: secondsToMs(ttl) };
 }

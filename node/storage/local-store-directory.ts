@@ -17,7 +17,7 @@ import {
   ForeignStoreError,
   DataDirectoryLockedError,
   toOpenError,
-  sqliteCode,
+  sqliteErrorCode,
 } from './storage-error.js';
 import { TableFile } from './table/table-file.js';
 
@@ -55,7 +55,7 @@ export class LocalStoreDirectory {
       this.lock.exec('BEGIN EXCLUSIVE');
     } catch (error) {
       this.lock.close();
-      if (!sqliteCode(error).startsWith('SQLITE_BUSY'))
+      if (!sqliteErrorCode(error).startsWith('SQLITE_BUSY'))
         throw toOpenError('the lock file of the data directory', error);
       throw new DataDirectoryLockedError(`${directory} is in use by another process`);
     }

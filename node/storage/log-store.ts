@@ -27,7 +27,7 @@ import type {
   LogWriterReply,
   LogWriterRequest,
 } from './log/log-messages.js';
-import { isEmpty, type LogRows } from './log/log-rows.js';
+import { hasNoRows, type LogRows } from './log/log-rows.js';
 import { busyTimeoutMs, type FileLockReason } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
 import type { StorageStats } from './storage-stats.js';
@@ -211,7 +211,7 @@ export class LogStore implements Log {
   private commit(batch: LogBatch): void {
     const committed = this.runOrFail(() => {
       const { results, rows } = this.file.stage(batch.commands);
-      if (isEmpty(rows)) return { results, outcome: this.file.write(rows), ms: null };
+      if (hasNoRows(rows)) return { results, outcome: this.file.write(rows), ms: null };
       const inline = this.commitStrategy.shouldCommitInline(batch) ? this.writeInline(results, rows) : null;
       if (inline !== null) return inline;
       this.writerJob = { batch, results };

@@ -45,7 +45,7 @@ export const applicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
  *
  * @throws ForeignStoreError if the file is of another kind, or its schema is too old or too new.
  */
-export function migrate(
+export function migrateSchema(
   database: Database.Database,
   applicationId: number,
   migrations: readonly Migration[],

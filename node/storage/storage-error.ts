@@ -45,7 +45,7 @@ export class ForeignStoreError extends Error {
  * Returns the SQLite error code, or '' for other errors. It inspects `code` instead of using `instanceof`,
  * which would fail if the SQLite module were loaded twice.
  */
-export function sqliteCode(error: unknown): string {
+export function sqliteErrorCode(error: unknown): string {
   if (typeof error !== 'object' || error === null || !('code' in error)) return '';
   return typeof error.code === 'string' && error.code.startsWith('SQLITE_') ? error.code : '';
 }
@@ -55,23 +55,23 @@ export function sqliteCode(error: unknown): string {
  * the WAL index could not be extended, which is a shared memory file without persistent data.
  */
 export function isDiskFullError(error: unknown): boolean {
-  const code = sqliteCode(error);
+  const code = sqliteErrorCode(error);
   return code === 'SQLITE_FULL' || code === 'SQLITE_IOERR_SHMSIZE';
 }
 
 /** Returns whether the error means that another connection has locked the file. */
 export function isLockError(error: unknown): boolean {
-  return error instanceof FileLockedError || sqliteCode(error).startsWith('SQLITE_BUSY');
+  return error instanceof FileLockedError || sqliteErrorCode(error).startsWith('SQLITE_BUSY');
 }
 
 /** Returns whether SQLite has found the file's structure to be corrupt. */
 export function isCorruptionError(error: unknown): boolean {
-  const code = sqliteCode(error);
+  const code = sqliteErrorCode(error);
   return code.startsWith('SQLITE_CORRUPT') || code === 'SQLITE_NOTADB';
 }
 
 export function describeError(error: unknown): string {
-  const code = sqliteCode(error);
+  const code = sqliteErrorCode(error);
   const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
   const message = String(hasMessage ? error.message : error);
   return code === '' ? message : `${code}: ${message}`;
@@ -96,5 +96,5 @@ export function withStorageError<T>(operation: string, run: () => T): T {
 export function toOpenError(what: string, error: unknown): unknown {
   if (isCorruptionError(error))
     return new DataLossError(`${what} is corrupt: ${describeError(error)}`, { cause: error });
-  return sqliteCode(error) === '' ? error : toStorageError(`cannot open ${what}`, error);
+  return sqliteErrorCode(error) === '' ? error : toStorageError(`cannot open ${what}`, error);
 }

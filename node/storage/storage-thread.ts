@@ -18,7 +18,7 @@ export interface ThreadFailure {
   message: string;
 }
 
-export function failureMessage(error: unknown): ThreadFailure {
+export function toThreadFailure(error: unknown): ThreadFailure {
   const name = error instanceof Error ? error.name : 'Error';
   const detail =
     error instanceof Error && name === 'AssertionError' ? (error.stack ?? '') : describeError(error);
@@ -31,7 +31,7 @@ export function serveRequests(handle: (request: never) => void): void {
     try {
       handle(request as never);
     } catch (error) {
-      parentPort?.postMessage(failureMessage(error));
+      parentPort?.postMessage(toThreadFailure(error));
       parentPort?.close();
     }
   });

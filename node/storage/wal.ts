@@ -33,7 +33,7 @@ export function setWalSizeLimit(database: Database.Database): void {
   database.pragma(`journal_size_limit = ${limit}`);
 }
 
-export function checkpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE') {
+export function runWalCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE') {
   return (database.pragma(`wal_checkpoint(${mode})`) as CheckpointResult[])[0];
 }
 
@@ -43,7 +43,7 @@ export function checkpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNC
  */
 export function tryCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE'): boolean {
   try {
-    const result = checkpoint(database, mode);
+    const result = runWalCheckpoint(database, mode);
     // If another connection is checkpointing, SQLite reports only `busy`.
     return result?.busy === 0 && result.log === result.checkpointed;
   } catch (error) {
@@ -54,7 +54,7 @@ export function tryCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TR
 
 /** Checkpoints the entire WAL. @throws FileLockedError if another process is reading the file. */
 export function checkpointEntireWal(database: Database.Database): void {
-  if (checkpoint(database, 'TRUNCATE')?.busy !== 0)
+  if (runWalCheckpoint(database, 'TRUNCATE')?.busy !== 0)
     throw new FileLockedError(`another process is reading ${database.name}`);
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../../core/backup/target-spec.js';
 import { KvorumError } from '../../core/errors.js';
 import { verifyWriteAccessProof } from '../../platform/access/write-access-challenge.js';
-import { addGetRoute, jsonResponse, rejectOtherMethods } from '../../platform/http/probe-routes.js';
+import { addGetRoute, sendJson, rejectOtherMethods } from '../../platform/http/probe-routes.js';
 import type { Logger } from '../../platform/logger.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';
 import type { BackupAuthorizer } from './backup-authorizer.js';
@@ -60,13 +60,13 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
     logger.info('backup requested', { subject, address, id: started.id, target: formatTarget(target) });
     response.status(202);
     const progress = backups.progress(started.id);
-    jsonResponse(response, progress === null ? started : toBackupJson(progress));
+    sendJson(response, progress === null ? started : toBackupJson(progress));
   });
   app.get('/v1/backups', (_request, response) => {
     const { current, recent } = backups;
     response.set('Cache-Control', 'no-store');
     const target = options.target === null ? null : formatTarget(options.target);
-    jsonResponse(response, {
+    sendJson(response, {
       clusterId: options.clusterId,
       target,
       current: current === null ? null : toBackupJson(current),
@@ -79,7 +79,7 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
   addGetRoute(app, '/v1/backups/:id', (request, response) => {
     const progress = backups.progress(String(request.params.id));
     if (progress === null) throw new KvorumError('unknown-path', errors.unknownBackup);
-    jsonResponse(response, toBackupJson(progress));
+    sendJson(response, toBackupJson(progress));
   });
 }
 

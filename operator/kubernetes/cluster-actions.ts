@@ -32,7 +32,7 @@ import type { ScalePlan } from './plans/plan-scale.js';
 import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
 import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
 import type { PodNotReadyUpdate } from './plans/plan-pod-readiness.js';
-import { nodePath, objectPath, volumePath, type Resource } from './api/resource-paths.js';
+import { nodePath, objectPath, persistentVolumePath, type Resource } from './api/resource-paths.js';
 import { getObject } from './object-requests.js';
 
 /**
@@ -135,7 +135,7 @@ export class ClusterActions {
     if (found.type !== 'done') return toActionOutcome(found);
     const { volumeName = '' } = (found.body as VolumeClaim).spec ?? {};
     if (volumeName === '') return null;
-    const volume = await this.send({ method: 'GET', path: volumePath(volumeName) });
+    const volume = await this.send({ method: 'GET', path: persistentVolumePath(volumeName) });
     if (isNotFound(volume, volumeName)) return null;
     if (volume.type !== 'done') return toActionOutcome(volume);
     return isVolumeBoundToNode(node, volume.body as Volume) ? null : { type: 'unneeded', reason: '' };

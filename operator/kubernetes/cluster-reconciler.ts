@@ -20,12 +20,12 @@ import { DeploymentIdResolver } from './deployment-id.js';
 import { objectNames } from './objects/object-names.js';
 import type { OperatorStats, ReconcileResult } from '../metrics/operator-stats.js';
 import type { ObservedState } from './objects/observed-state.js';
-import { validateForCreation } from './objects/restore-source.js';
+import { validateRestoreField } from './objects/restore-source.js';
 import { planCluster, type ClusterPlan } from './plans/plan-cluster.js';
-import { planStatus, sameStatus, plannedStatusFields } from './plans/plan-status.js';
+import { planStatus, isSameStatus, plannedStatusFields } from './plans/plan-status.js';
 import { expandingPvcs, oversizedVolumeWarnings } from './plans/plan-volume-expansion.js';
 import { reportStatefulSetApplied, reportRolloutStep } from './reconcile-events.js';
-import { errorFields } from './reconcile-loop.js';
+import { reconcileErrorFields } from './reconcile-loop.js';
 import type { ClusterContext } from './api/api-transport.js';
 
 export interface ClusterReconcilerOptions extends ClusterContext {
@@ -127,7 +127,10 @@ export class ClusterReconciler {
       // written.
       (succeeded): ReconcileResult => (this.wasSuspended ? 'failed' : succeeded ? 'success' : 'requeue'),
       (error: unknown): ReconcileResult => {
-        this.options.warn('reconciliation failed', { resources: 'kvorumclusters', ...errorFields(error) });
+        this.options.warn('reconciliation failed', {
+          resources: 'kvorumclusters',
+          ...reconcileErrorFields(error),
+        });
         return 'failed';
       },
     );
@@ -147,7 +150,7 @@ export class ClusterReconciler {
     const controller = host.observe();
     const cluster = parseKvorumCluster(object, defaultImage, { deploymentId });
     const statefulSet = watches.statefulSets.get(objectNames(name).workers) ?? null;
-    if (statefulSet === null) cluster.problems.push(...validateForCreation(object));
+    if (statefulSet === null) cluster.problems.push(...validateRestoreField(object));
     return {
       cluster: validateAgainstRing(cluster, controller?.ring ?? null),
       isSuspended,
@@ -328,7 +331,7 @@ export class ClusterReconciler {
     ];
     const { view, scale, rollout } = plan;
     const status = planStatus({ observation, view, scale, rollout, rejections });
-    if (status === null || sameStatus(status, plannedStatusFields(observation.cluster.status))) return;
+    if (status === null || isSameStatus(status, plannedStatusFields(observation.cluster.status))) return;
     const outcome = toActionOutcome(await source.writeStatus(effective.object, status));
     if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });
     else if (outcome.type === 'done')

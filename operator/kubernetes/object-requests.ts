@@ -2,7 +2,7 @@
 import { fieldManager, patchRequest, type ApiContext, type ApiResponse } from './api/api-transport.js';
 import type { Metadata } from './api/api-objects.js';
 import { collectionPath, objectPath, type Resource } from './api/resource-paths.js';
-import { withPreviousNames } from './schemas/renamed-fields.js';
+import { withPreviousFieldNames } from './schemas/renamed-fields.js';
 
 type NamespaceAccess = Pick<ApiContext, 'transport' | 'namespace'>;
 
@@ -45,6 +45,6 @@ export function patchStatus(
   query: Record<string, string> = {},
 ): Promise<ApiResponse> {
   const path = `${objectPath(resource, namespace, name)}/status`;
-  const status = withPreviousNames(resource, body.status);
+  const status = withPreviousFieldNames(resource, body.status);
   return transport.request(patchRequest(path, { ...body, status }, query));
 }

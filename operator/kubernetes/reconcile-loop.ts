@@ -78,7 +78,10 @@ export class ReconcileLoop<Kind extends Resource> {
     try {
       await this.reconcile();
     } catch (error) {
-      warn('reconciliation failed', { resources: [...this.watches.keys()].join(), ...errorFields(error) });
+      warn('reconciliation failed', {
+        resources: [...this.watches.keys()].join(),
+        ...reconcileErrorFields(error),
+      });
     } finally {
       this.isReconciling = false;
     }
@@ -86,6 +89,6 @@ export class ReconcileLoop<Kind extends Resource> {
 }
 
 /** Returns the log fields for an unexpected exception that was caught in a reconciliation loop. */
-export function errorFields(error: unknown): Record<string, string> {
+export function reconcileErrorFields(error: unknown): Record<string, string> {
   return { error: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }

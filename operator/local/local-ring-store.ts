@@ -13,12 +13,12 @@ import { checksum } from '../../platform/checksum.js';
 import { ProcessLock } from '../../platform/process-lock.js';
 import { randomId } from '../../platform/random.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../ports.js';
+import type { RingLoadOutcome, RingRevision, RingStore, RingUpdateOutcome } from '../ports.js';
 
 const lockRetryMs = 10;
 
 interface Stored {
-  revision: Revision;
+  revision: RingRevision;
   record: RingRecord;
   notes: RingMetadata | null;
 }
@@ -44,7 +44,7 @@ export class LocalRingStore implements RingStore {
   }
 
   swap(
-    expected: Revision | null,
+    expected: RingRevision | null,
     record: RingRecord,
     notes: RingMetadata,
     done: (result: RingUpdateOutcome) => void,
@@ -92,7 +92,7 @@ export class LocalRingStore implements RingStore {
   }
 
   private async swapLocked(
-    expected: Revision | null,
+    expected: RingRevision | null,
     record: RingRecord,
     notes: RingMetadata,
   ): Promise<RingUpdateOutcome> {
@@ -142,7 +142,7 @@ export class LocalRingStore implements RingStore {
   }
 }
 
-function formatStored(revision: Revision, record: RingRecord, notes: RingMetadata): string {
+function formatStored(revision: RingRevision, record: RingRecord, notes: RingMetadata): string {
   const ring = formatRing(record);
   const metadata = JSON.stringify(notes);
   const head = `"revision": ${JSON.stringify(revision)}, "checksum": ${checksumOf(ring)}`;

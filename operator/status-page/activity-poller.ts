@@ -5,7 +5,7 @@
  */
 import { z } from 'zod';
 import {
-  bucketCount,
+  latencyBucketCount,
   mergeLatencySlots,
   timeSlotAt,
   slotMs,
@@ -158,7 +158,7 @@ export class ActivityPoller {
 }
 
 const count = z.int().min(0);
-const bucketCounts = z.array(z.tuple([count.lt(bucketCount), count])).max(bucketCount);
+const bucketCounts = z.array(z.tuple([count.lt(latencyBucketCount), count])).max(latencyBucketCount);
 const activitySchema = z.object({
   bootId: z.unknown().optional(),
   // Workers of release 0.2.0 send `run` instead of `bootId`.

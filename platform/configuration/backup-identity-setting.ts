@@ -9,7 +9,7 @@ import { stringSetting } from './setting.js';
 export const decryptionKeyVariable = 'KVORUM_BACKUP_IDENTITY';
 
 /** Environment variable with the directory of the bucket credentials. See `backup/targets/s3-target.ts`. */
-export const credentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
+export const backupCredentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
 export const backupIdentitySetting = {
   backupIdentity: stringSetting({
@@ -32,6 +32,6 @@ export function checkNoInlinePrivateKey(commandArguments: readonly string[] = pr
  * Stores the backup decryption key, or the absolute path of its file, in an environment variable, so that
  * child processes inherit it.
  */
-export function exportDecryptionKey(value: string): void {
+export function setDecryptionKeyVariable(value: string): void {
   if (value !== '') process.env[decryptionKeyVariable] = isKey(value) ? value : path.resolve(value);
 }

@@ -80,12 +80,12 @@ export function rejectOtherMethods(app: Express, path: string | RegExp, methods 
   });
 }
 
-export function jsonResponse(response: Response, value: object): void {
+export function sendJson(response: Response, value: object): void {
   response.type('json').send(formatReadableJson(value));
 }
 
 function probe(response: Response, failure: string | null): void {
-  if (failure === null) jsonResponse(response, { status: 'ok' });
+  if (failure === null) sendJson(response, { status: 'ok' });
   else sendResponse(response, problemResponse('unavailable', failure));
 }
 

@@ -64,7 +64,7 @@ export interface TrafficCounters {
 }
 
 /** Creates the settings for all of a process's connections, which share one timer and one `EndOfTickScheduler`. */
-export function streamSettings(
+export function createStreamSettings(
   limits: Pick<Limits, 'maxPeerQueueBytes' | 'peerIdleTimeoutMs'>,
   clock: { now(): number },
   endOfTick: EndOfTickScheduler,

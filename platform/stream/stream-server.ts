@@ -5,7 +5,7 @@
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { listenOn } from '../listen.js';
-import { accept } from './transport.js';
+import { acceptPeer } from './transport.js';
 import { FramedStream } from './framed-stream.js';
 import {
   encodeAnonymousHello,
@@ -75,7 +75,7 @@ export class StreamServer {
       logger.warn('peer connection rejected', { from: socket.remoteAddress, reason });
       socket.destroy();
     };
-    accept(socket, keys, helloTimeoutMs, (transport) => this.accepted(transport), onPlaintext);
+    acceptPeer(socket, keys, helloTimeoutMs, (transport) => this.accepted(transport), onPlaintext);
   }
 
   private accepted(socket: Socket): void {

@@ -33,7 +33,7 @@ export function dial(address: { host: string; port: number }, { identity, secret
  * @param timeoutMs - How long to wait for the first byte before closing the socket.
  * @param onPlaintext - Called instead of `onAccepted` if the peer sends plaintext.
  */
-export function accept(
+export function acceptPeer(
   socket: Socket,
   keys: ClusterKeys,
   timeoutMs: number,

@@ -15,7 +15,7 @@ import type {
   WriteOperation,
   WriteOutcome,
 } from '../../core/protocol/model/operation.js';
-import type { HistoryResult } from '../../core/protocol/messages/history.js';
+import type { HistoryResult } from '../../core/protocol/messages/history-message.js';
 import type { RangeResult } from '../../core/protocol/model/range-query.js';
 import type { HistoryCall, ReadCall, WriteCall } from './checkers/history.js';
 import type { Random } from './random.js';

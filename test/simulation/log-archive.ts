@@ -6,7 +6,7 @@
 import { parseRestorePoint, type RestorePoint } from '../../core/backup/restore-point.js';
 import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import type { Version } from '../../core/protocol/model/operation.js';
-import { LogArchiveSupervisor } from '../../node/backup/log/log-archive-host.js';
+import { LogArchiveSupervisor } from '../../node/backup/log/log-archive-supervisor.js';
 import type { LogArchiverReport, LogArchiverCommand } from '../../node/backup/log/log-archive-ipc.js';
 import type { BackupHandlers } from '../../node/ports.js';
 import { unpackEntryGroups } from '../../node/storage/entry-batch.js';

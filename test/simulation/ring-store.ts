@@ -6,7 +6,7 @@
 import { formatRing, parseRing } from '../../core/ring/ring-json.js';
 import type { RingMetadata } from '../../core/ring/ring-metadata.js';
 import { isDataLossConfirmed, type PartitionRecord, type RingRecord } from '../../core/ring/ring-record.js';
-import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../../operator/ports.js';
+import type { RingLoadOutcome, RingRevision, RingStore, RingUpdateOutcome } from '../../operator/ports.js';
 import { present } from './present.js';
 import type { Coverage } from './coverage.js';
 import type { SimulatedProcess } from './machine.js';
@@ -166,7 +166,7 @@ export class SimulatedRingStore {
 
   private swap(
     process: SimulatedProcess,
-    expected: Revision | null,
+    expected: RingRevision | null,
     document: StoredDocument,
     done: (result: RingUpdateOutcome) => void,
   ): void {
@@ -221,7 +221,7 @@ export class SimulatedRingStore {
     });
   }
 
-  private execute(expected: Revision | null, { text, notes }: StoredDocument): RingUpdateOutcome {
+  private execute(expected: RingRevision | null, { text, notes }: StoredDocument): RingUpdateOutcome {
     if (this.record !== null && this.random.chance(this.profile.conflictChance)) this.revision += 1;
     const current = this.record === null ? null : String(this.revision);
     if (current !== expected) {

@@ -1,5 +1,5 @@
 /** Validates version history reads against the values that were written. */
-import type { HistoryResult } from '../../core/protocol/messages/history.js';
+import type { HistoryResult } from '../../core/protocol/messages/history-message.js';
 import type { Version } from '../../core/protocol/model/operation.js';
 import type { HistoryCall } from './checkers/history.js';
 import { SimulationFailure } from './scheduler.js';

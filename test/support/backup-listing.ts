@@ -3,7 +3,7 @@ import { BackupCatalog } from '../../backup/read/backup-catalog.js';
 import { PointInTimeReader, type PointInTimeReaderOptions } from '../../backup/read/point-in-time.js';
 import { scanTarget } from '../../backup/read/scan-target.js';
 import type { BackupTarget } from '../../backup/targets/target.js';
-import type { RecoveryTarget, StoredBackup } from '../../core/backup/choose-backup.js';
+import type { RecoveryTarget, StoredBackup } from '../../core/backup/select-recovery-point.js';
 import { formatRecoveryPoint } from '../../core/backup/recovery-window.js';
 
 /** Returns the readable backups, newest first, and the directories of the unreadable ones. */

@@ -8,7 +8,15 @@ import { KeyListView } from './key-list-view.js';
 import { KeyView } from './key-view.js';
 import type { LiveState } from './live-changes.js';
 import { NewKey } from './new-key.js';
-import { signIn, retrySignIn, failure, hasToken, identity, statusPageUrl, signInReason } from './session.js';
+import {
+  signIn,
+  retrySignIn,
+  sessionError,
+  hasToken,
+  identity,
+  statusPageUrl,
+  signInReason,
+} from './session.js';
 import { TokenForm } from './token-form.js';
 import { hasUnsavedChanges, confirmDiscard } from './unsaved-changes.js';
 
@@ -28,7 +36,7 @@ export function App() {
         </a>
       ) : null}
       <Header />
-      {failure.value === '' ? null : <FailureBanner />}
+      {sessionError.value === '' ? null : <FailureBanner />}
       <main>
         {signInReason.value === null ? null : <TokenForm />}
         <Panes />
@@ -69,7 +77,7 @@ function signOut(): void {
 function FailureBanner() {
   return (
     <div class="banner" role="alert">
-      {failure.value} <Button label="Try again" onClick={() => void retrySignIn()} />
+      {sessionError.value} <Button label="Try again" onClick={() => void retrySignIn()} />
     </div>
   );
 }

@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import { listKeys } from '../../client/src/index.js';
 import { canList, readablePatternsUnder, type Rule } from './permissions.js';
 import { delimiter, type Route } from './route.js';
-import { client, handleError } from './session.js';
+import { client, reportClientError } from './session.js';
 import { RefreshTimer } from './refresh-timer.js';
 
 /** A list entry: either a key with its version, or a common `prefix` shown as a folder. */
@@ -52,7 +52,7 @@ export class KeyList {
       this.failure.value = '';
     } catch (error) {
       if (abortSignal.aborted) return;
-      this.failure.value = handleError(error);
+      this.failure.value = reportClientError(error);
       // Do not keep showing the rows of a different page.
       if (!isSame) this.current.value = null;
     }

@@ -7,12 +7,12 @@
  *   connecting -> live -(unreachable)-> lost -> connecting      live -(too many)-> busy -(later)-> connecting
  */
 import { AccessError, InvalidRequestError, watchKeys } from '../../client/src/index.js';
-import { client, handleError } from './session.js';
+import { client, reportClientError } from './session.js';
 
 export type LiveState = 'connecting' | 'live' | 'busy' | 'lost';
 
 /** The keys to watch: the listed prefix, the selected key if that prefix does not cover it, or both. */
-export interface Watched {
+export interface WatchedKeys {
   prefix: string | undefined;
   key: string | undefined;
 }
@@ -33,14 +33,14 @@ const outageMs = 3_000;
 
 export class LiveChanges {
   private abort = new AbortController();
-  private watched: Watched | null = null;
+  private watched: WatchedKeys | null = null;
 
   constructor(private readonly options: LiveOptions) {
     document.addEventListener('visibilitychange', () => this.restart());
   }
 
   /** Replaces the watched keys; null stops the watch. */
-  follow(watched: Watched | null): void {
+  follow(watched: WatchedKeys | null): void {
     if (JSON.stringify(watched) === JSON.stringify(this.watched)) return;
     this.watched = watched;
     this.restart();
@@ -52,7 +52,7 @@ export class LiveChanges {
     if (this.watched !== null && !document.hidden) void this.run(this.watched, this.abort.signal);
   }
 
-  private async run(watched: Watched, signal: AbortSignal): Promise<void> {
+  private async run(watched: WatchedKeys, signal: AbortSignal): Promise<void> {
     const { onStateChange, changed } = this.options;
     onStateChange('connecting');
     const end = await this.read(watched, signal);
@@ -68,7 +68,7 @@ export class LiveChanges {
     signal.addEventListener('abort', () => clearInterval(timer));
   }
 
-  private async read(watched: Watched, signal: AbortSignal): Promise<End> {
+  private async read(watched: WatchedKeys, signal: AbortSignal): Promise<End> {
     const { onStateChange, changed } = this.options;
     try {
       const changes = watchKeys(client(), { ...watched, signal, timeoutMs: outageMs });
@@ -85,7 +85,7 @@ export class LiveChanges {
       }
       return 'busy';
     } catch (error) {
-      if (!signal.aborted) handleError(error);
+      if (!signal.aborted) reportClientError(error);
       if (error instanceof AccessError) return 'forbidden';
       // The history was compacted, or the cluster has too many partitions to watch all of them.
       return error instanceof InvalidRequestError ? 'busy' : 'unreachable';

@@ -15,7 +15,7 @@ import {
   type HistoryEntry,
   type Placement,
 } from '../../client/src/index.js';
-import { client, handleError } from './session.js';
+import { client, reportClientError } from './session.js';
 import { RefreshTimer } from './refresh-timer.js';
 
 export interface StoredValue {
@@ -205,7 +205,7 @@ export class SelectedKey {
       return result;
     } catch (error) {
       if (this.abort.signal.aborted) return undefined;
-      this.failure.value = handleError(error);
+      this.failure.value = reportClientError(error);
       if (this.state.peek() === 'loading') this.state.value = 'failed';
       return undefined;
     }

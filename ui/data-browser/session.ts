@@ -16,7 +16,7 @@ export const identity = signal<Identity | null>(null);
 /** The reason for showing the token form; null if it is hidden. */
 export const signInReason = signal<string | null>(null);
 /** The error that prevents showing any data; '' if there is none. */
-export const failure = signal('');
+export const sessionError = signal('');
 /** The URL of the status page; null if it is unknown. */
 export const statusPageUrl = signal<string | null>(null);
 
@@ -38,7 +38,7 @@ export function client(): Collection<Uint8Array> {
  *
  * @throws Any other error.
  */
-export function handleError(error: unknown): string {
+export function reportClientError(error: unknown): string {
   if (!(error instanceof KvorumError)) throw error;
   if (error.code === 'unauthenticated') {
     identity.value = null;
@@ -52,13 +52,13 @@ export function handleError(error: unknown): string {
 /** Signs in with a token, or anonymously with ''. */
 export async function signIn(given: string): Promise<void> {
   token.value = given;
-  failure.value = '';
+  sessionError.value = '';
   try {
     identity.value = await whoami(client());
     signInReason.value = null;
   } catch (error) {
-    const message = handleError(error);
-    if ((error as KvorumError).code !== 'unauthenticated') failure.value = message;
+    const message = reportClientError(error);
+    if ((error as KvorumError).code !== 'unauthenticated') sessionError.value = message;
   }
 }
 

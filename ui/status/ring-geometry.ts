@@ -7,7 +7,7 @@ export const center = 200;
 /**
  * Size of the gap at the top of the ring diagram, which holds the worker labels, as a fraction of the circle.
  */
-export const gap = 0.03;
+export const topGap = 0.03;
 /** Maximum number of distinguishable segments. Beyond it, several partitions share a segment. */
 export const segmentsMax = 512;
 
@@ -21,7 +21,7 @@ export function groupIntoSegments<Partition>(partitions: readonly Partition[]): 
 
 /** Returns the start angle of segment `index`. An index of `count` gives the end of the last segment. */
 export function segmentStartAngle(index: number, count: number): number {
-  return gap / 2 + (1 - gap) * (count === 0 ? 0 : index / count);
+  return topGap / 2 + (1 - topGap) * (count === 0 ? 0 : index / count);
 }
 
 /**
@@ -30,7 +30,7 @@ export function segmentStartAngle(index: number, count: number): number {
 export function segmentAt(x: number, y: number, count: number): number | null {
   const angle = Math.atan2(x - center, center - y) / (2 * Math.PI);
   const turn = angle < 0 ? angle + 1 : angle;
-  const index = Math.floor(((turn - gap / 2) / (1 - gap)) * count);
+  const index = Math.floor(((turn - topGap / 2) / (1 - topGap)) * count);
   return index >= 0 && index < count ? index : null;
 }
 
@@ -40,28 +40,28 @@ export function pointAt(turn: number, radius: number): [x: number, y: number] {
 }
 
 /** Returns the SVG path of a circular arc. */
-export function arc(from: number, to: number, radius: number): string {
+export function arcPath(from: number, to: number, radius: number): string {
   const large = to - from > 0.5 ? 1 : 0;
   const [start, end] = [pointAt(from, radius).join(' '), pointAt(to, radius).join(' ')];
   return `M${start}A${radius} ${radius} 0 ${large} 1 ${end}`;
 }
 
 /** Returns the SVG path of an annular sector. */
-export function band(from: number, to: number, inner: number, outer: number): string {
+export function sectorPath(from: number, to: number, inner: number, outer: number): string {
   const large = to - from > 0.5 ? 1 : 0;
   const [start, end] = [pointAt(to, inner).join(' '), pointAt(from, inner).join(' ')];
-  return `${arc(from, to, outer)}L${start}A${inner} ${inner} 0 ${large} 0 ${end}Z`;
+  return `${arcPath(from, to, outer)}L${start}A${inner} ${inner} 0 ${large} 0 ${end}Z`;
 }
 
-export interface Run {
+export interface IndexRange {
   from: number;
   /** Exclusive end index. */
   to: number;
 }
 
 /** Returns the runs of consecutive indexes for which `holds` is true. */
-export function consecutiveRuns(length: number, holds: (index: number) => boolean): Run[] {
-  const runs: Run[] = [];
+export function consecutiveRuns(length: number, holds: (index: number) => boolean): IndexRange[] {
+  const runs: IndexRange[] = [];
   let from = -1;
   for (let index = 0; index <= length; index += 1) {
     const inside = index < length && holds(index);

@@ -14,14 +14,14 @@ import { Card } from './card.js';
 import { partitions, selectedPartition, selectedWorker, selectPartition, workers } from './cluster-state.js';
 import { KeyLookup } from './key-lookup.js';
 import {
-  arc,
+  arcPath,
   center,
   nextPartition,
   pointAt,
   segmentAt,
   groupIntoSegments,
   segmentStartAngle,
-  band,
+  sectorPath,
   consecutiveRuns,
 } from './ring-geometry.js';
 import { describePartition, partitionStates, partitionLabels, shortName } from './state-labels.js';
@@ -43,7 +43,7 @@ const shapes: Record<PartitionState, [inner: number, outer: number]> = {
   new: [bandInner + 6, bandInner + 10],
 };
 
-const backgroundPath = band(segmentStartAngle(0, 1), segmentStartAngle(1, 1), bandInner, bandOuter);
+const backgroundPath = sectorPath(segmentStartAngle(0, 1), segmentStartAngle(1, 1), bandInner, bandOuter);
 
 /**
  * Maximum number of lanes (the concentric circles, one per worker) that can be told apart. With more workers,
@@ -147,7 +147,7 @@ function Lane({ id, state, worker, position, lanes }: LaneProps) {
   const where = (predicate: (partition: PartitionSnapshot) => boolean) => segmentArcs(predicate, radius);
   return (
     <g class={`lane ${state} ${isDim ? 'dim' : ''}`}>
-      <path class="rail" d={arc(segmentStartAngle(0, 1), segmentStartAngle(1, 1), radius)} />
+      <path class="rail" d={arcPath(segmentStartAngle(0, 1), segmentStartAngle(1, 1), radius)} />
       <path
         class="backup"
         d={where(({ voters }) => voters.includes(worker))}
@@ -251,7 +251,7 @@ function bandPath(wanted: PartitionState): string {
   const space = length <= 128 ? 0.06 : wanted === 'full' ? 0.12 : -0.2;
   const [inner, outer] = shapes[wanted];
   const angle = (index: number) => segmentStartAngle(index, length);
-  const sector = (index: number) => band(angle(index + space), angle(index + 1 - space), inner, outer);
+  const sector = (index: number) => sectorPath(angle(index + space), angle(index + 1 - space), inner, outer);
   return states.value.map((state, index) => (state === wanted ? sector(index) : '')).join('');
 }
 
@@ -263,7 +263,7 @@ function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radiu
   const { length } = segments.value;
   return consecutiveRuns(length, (index) => segments.value[index]?.some(predicate) === true)
     .map(({ from, to }) =>
-      arc(segmentStartAngle(from + space, length), segmentStartAngle(to - space, length), radius),
+      arcPath(segmentStartAngle(from + space, length), segmentStartAngle(to - space, length), radius),
     )
     .join('');
 }

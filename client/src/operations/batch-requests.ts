@@ -1,16 +1,16 @@
 /** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
 import type { WriteOptions } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
-import { requestJsonWrite, type Row } from '../transport/json-request.js';
+import { requestJsonWrite, type JsonRow } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** A batch operation in wire format. `key` includes the collection's prefix. */
-export interface OperationRow extends Omit<Row, 'version'>, WriteOptions {
+export interface OperationRow extends Omit<JsonRow, 'version'>, WriteOptions {
   op: string;
 }
 
-export interface ResultRow extends Omit<Row, 'key'> {
+export interface ResultRow extends Omit<JsonRow, 'key'> {
   status: number;
 }
 

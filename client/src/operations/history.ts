@@ -2,7 +2,7 @@
 import { rejectLegacyOptions } from './legacy-names.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { unwrapCollection, rowBytes, getRows, type Row } from '../transport/json-request.js';
+import { unwrapCollection, rowBytes, getRows, type JsonRow } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -31,7 +31,7 @@ export interface UndoResult extends WriteResult {
   restored: string | undefined;
 }
 
-interface HistoryRow extends Row {
+interface HistoryRow extends JsonRow {
   version: string;
   deleted?: true;
   created?: true;

@@ -115,7 +115,7 @@ export async function* groupLines(
 }
 
 /** @throws {@link InvalidRequestError} if a row names a key outside the collection. */
-export function requirePrefix(prefix: string, lines: readonly ExportLine[]): void {
+export function requireRowsInCollection(prefix: string, lines: readonly ExportLine[]): void {
   for (const { number, row } of lines) {
     if (!row.key.startsWith(prefix) || row.owner?.startsWith(prefix) === false)
       throw invalidLineError(number, `the row names a key outside the collection ${JSON.stringify(prefix)}`);
@@ -151,7 +151,7 @@ class ImportRun {
 
   async sendAll(lines: AsyncIterable<ExportLine>): Promise<void> {
     for await (const group of groupLines(lines)) {
-      requirePrefix(this.store.prefix, group);
+      requireRowsInCollection(this.store.prefix, group);
       const keys = new Set(group.map(({ row }) => row.key));
       // The last row of a key wins. Earlier ones count as stored and then overwritten.
       const superseded = this.takeDeferred(({ row }) => keys.has(row.key));

@@ -1,7 +1,13 @@
 /** `list`, `listKeys` and `count`: paginated listing and counting of a collection's keys. */
 import type { Collection, Entry } from '../collection.js';
 import { InvalidValueError } from '../errors.js';
-import { unwrapCollection, decodeRowValue, getJson, getRows, type Row } from '../transport/json-request.js';
+import {
+  unwrapCollection,
+  decodeRowValue,
+  getJson,
+  getRows,
+  type JsonRow,
+} from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 import type { HttpCollection } from '../http-collection.js';
 
@@ -44,7 +50,7 @@ export interface ListedKey {
 }
 
 /** A row of a listing response. For a common prefix, `prefix` is set instead of `key`. */
-export type ListedRow = Row & { prefix?: string };
+export type ListedRow = JsonRow & { prefix?: string };
 
 /**
  * Lists entries in byte order of their keys, fetching pages on demand. The listing is not a snapshot: each

@@ -2,11 +2,16 @@
  * Job queues with at-least-once delivery. A queue is a key prefix that contains a `{tag}`, and each job is an
  * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
  */
-import { acquire } from '../recipes/acquire.js';
+import { acquireCancellably } from '../recipes/acquire.js';
 import type { Collection, Entry, WriteResult } from '../collection.js';
 import { invalidRequestError } from '../errors.js';
 import type { ClockReading } from '../recipes/keepalive-timing.js';
-import { unwrapCollection, buildRequestTarget, decodeRowValue, type Row } from '../transport/json-request.js';
+import {
+  unwrapCollection,
+  buildRequestTarget,
+  decodeRowValue,
+  type JsonRow,
+} from '../transport/json-request.js';
 import { readClocks } from '../recipes/keepalive.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -63,7 +68,7 @@ export interface Released extends WriteResult {
 /** A claimed job whose value has not been decoded yet. */
 export interface Delivery {
   job: Omit<ClaimedJob<unknown>, 'value'>;
-  row: Row;
+  row: JsonRow;
   /** The earliest time at which the server can have granted the claim, and thus started its TTL. */
   since: ClockReading;
 }
@@ -190,7 +195,7 @@ export function requestDelivery(
     const since = { monotonicMs: monotonicMs + response.waitedMs, wallMs: wallMs + response.waitedMs };
     return { job, row, since };
   };
-  return acquire(signal, send, async (unwanted, releaseLimits) => {
+  return acquireCancellably(signal, send, async (unwanted, releaseLimits) => {
     if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });
   });
 }
@@ -200,7 +205,7 @@ function read(response: ParsedResponse): ParsedResponse {
   return response.status === 204 ? { ...response, code: 'done' } : response;
 }
 
-type JobBody = Row & { version: string; attempt?: number; deadLettered?: true };
+type JobBody = JsonRow & { version: string; attempt?: number; deadLettered?: true };
 
 function parseJob({ body }: ParsedResponse): JobBody {
   return JSON.parse(new TextDecoder().decode(body)) as JobBody;

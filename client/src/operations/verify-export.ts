@@ -2,7 +2,7 @@
 import { executeBatchRows, type ResultRow } from './batch-requests.js';
 import type { Collection } from '../collection.js';
 import { readExport, type ExportRow, type ExportSource } from './export-format.js';
-import { groupLines, requirePrefix } from './import-keys.js';
+import { groupLines, requireRowsInCollection } from './import-keys.js';
 import { unwrapCollection, buildRequestTarget, rowBytes, getJson } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -62,7 +62,7 @@ export async function verifyExport(source: ExportSource, options: VerifyOptions 
     result.expired += lines.length - rows.length;
     if (against === undefined) continue;
     const store = unwrapCollection(against);
-    requirePrefix(store.prefix, lines);
+    requireRowsInCollection(store.prefix, lines);
     for await (const [row, difference] of findDifferences(store, rows, { signal, timeoutMs })) {
       // The row may have expired while it was compared.
       if (isExpired(row)) {

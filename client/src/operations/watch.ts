@@ -9,7 +9,7 @@ import {
   unwrapCollection,
   buildRequestTarget,
   decodeRowValue,
-  type Row,
+  type JsonRow,
   type Query,
 } from '../transport/json-request.js';
 import { listRows } from './list.js';
@@ -74,7 +74,7 @@ export interface WatchKeysOptions extends WatchLimits {
   key?: string | undefined;
 }
 
-type ChangeRow = Row & { version?: string; deleted?: true; expired?: true };
+type ChangeRow = JsonRow & { version?: string; deleted?: true; expired?: true };
 
 interface PollResult {
   changes: ChangeRow[];

@@ -1,5 +1,5 @@
 /** `withLock`: a distributed lock, implemented as a key whose TTL is renewed while the work runs. */
-import { acquire } from './acquire.js';
+import { acquireCancellably } from './acquire.js';
 import { text } from '../codecs.js';
 import type { Collection } from '../collection.js';
 import {
@@ -107,7 +107,7 @@ async function acquireLock(
   for (;;) {
     const since = readClocks();
     try {
-      const { version } = await acquire(
+      const { version } = await acquireCancellably(
         signal,
         (inner) => locks.put(key, holder, { ttl, ifAbsent: true, signal: inner }),
         (taken, callOptions) => locks.delete(key, { ...callOptions, ifMatch: taken.version }),

@@ -11,7 +11,7 @@ import {
   writeOptionFields,
   encodeRowValue,
   unwrapCollection,
-  type Row,
+  type JsonRow,
 } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import { sleep } from '../transport/timeout.js';
@@ -96,7 +96,7 @@ interface Write<Value> extends WriteOptions, Omit<CounterOptions, 'ttl'> {
 
 interface ResponseBody {
   version?: string;
-  rows: (Row & { absent?: true })[];
+  rows: (JsonRow & { absent?: true })[];
 }
 
 const writeCall = { method: 'POST', target: '/v1/txn', field: 'rows' } as const;

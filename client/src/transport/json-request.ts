@@ -8,7 +8,7 @@ import { validateWriteOptions, type HttpCollection } from '../http-collection.js
 import type { Call, CallOptions } from './transport.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
-export interface Row {
+export interface JsonRow {
   key: string;
   value?: string;
   valueBase64?: string;
@@ -142,7 +142,7 @@ function parseObject(body: Uint8Array): Record<string, unknown> {
 export async function encodeRowValue<Value>(
   store: HttpCollection<Value>,
   value: Value,
-): Promise<Pick<Row, 'value' | 'valueBase64' | 'contentType'>> {
+): Promise<Pick<JsonRow, 'value' | 'valueBase64' | 'contentType'>> {
   const encoded = await store.encodeValue(value);
   const { contentType } = store.codec;
   return typeof encoded === 'string'
@@ -151,12 +151,12 @@ export async function encodeRowValue<Value>(
 }
 
 /** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
-export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<Row>): Promise<Value> {
+export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<JsonRow>): Promise<Value> {
   return store.decodeValue(rowBytes(row), row.key?.slice(store.prefix.length));
 }
 
 /** Returns the stored bytes of a row. */
-export function rowBytes({ value, valueBase64 = '' }: Partial<Row>): Uint8Array {
+export function rowBytes({ value, valueBase64 = '' }: Partial<JsonRow>): Uint8Array {
   return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
 }
 

@@ -9,7 +9,7 @@ import { isWorkerStable } from '../workers/worker-directory.js';
 import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
 import { planStorageCleanup } from './plan-storage-cleanup.js';
-import { planHandovers } from './plan-rebalance.js';
+import { planHandovers } from './plan-handover.js';
 import { canStartReplacement, planReplacements } from './plan-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 

@@ -19,7 +19,7 @@ function areConnected(view: PlannerInput, a: WorkerId, b: WorkerId): boolean {
 }
 
 /** Returns whether the primary is connected to enough live followers to commit. */
-export function reachesQuorum(view: PlannerInput, record: PartitionRecord): boolean {
+export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord): boolean {
   const { id: primary } = record.primary;
   const reached = liveVoters(view, record).filter(
     ({ id }) => id !== primary && areConnected(view, primary, id),
@@ -32,7 +32,7 @@ export function reachesQuorum(view: PlannerInput, record: PartitionRecord): bool
  */
 export function isPrimaryPartitioned(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
-  if (record === undefined || reachesQuorum(view, record)) return false;
+  if (record === undefined || primaryReachesQuorum(view, record)) return false;
   const quorum = commitQuorum(record.voters.length);
   const others = liveVoters(view, record).flatMap(({ id }) => (id === record.primary.id ? [] : [id]));
   return others.some(

@@ -7,7 +7,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { PeerAddress, ExpectedWorker } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
-export function toMember(expectation: ExpectedWorker): Member {
+export function toRingMember(expectation: ExpectedWorker): Member {
   const { host, peerPort, clientPort, zone, desiredState } = expectation;
   return { host, peerPort, clientPort, zone, state: desiredState === 'remove' ? 'draining' : 'active' };
 }
@@ -63,7 +63,7 @@ export function withDesiredMembers(
   let changed = record.replicationFactor !== replicationFactor;
   for (const worker of workers.all()) {
     if (worker.expected === null) continue;
-    const member = toMember(worker.expected);
+    const member = toRingMember(worker.expected);
     changed ||= !sameMember(record.members[worker.id], member);
     members[worker.id] = member;
   }

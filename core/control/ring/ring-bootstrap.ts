@@ -9,7 +9,7 @@ import { planPlacement } from '../../ring/placement.js';
 import { latestFormat, oldestFormat } from '../../ring/data-format.js';
 import type { Member, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { allSupportLatestFormat } from './format-gate.js';
-import { toMember } from './membership.js';
+import { toRingMember } from './membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 export interface ClusterTopology {
@@ -92,7 +92,7 @@ export function buildInitialRing(
   const { clusterId, partitionCount, replicationFactor } = topology;
   const members: Record<WorkerId, Member> = {};
   for (const { id, expected: expectation } of expected) {
-    if (expectation !== null) members[id] = toMember(expectation);
+    if (expectation !== null) members[id] = toRingMember(expectation);
   }
   const stores = new Map(known.map((worker) => [worker.id, worker.storeId]));
   const hosts = known.map((worker) => ({ id: worker.id, zone: worker.expected?.zone ?? '' }));

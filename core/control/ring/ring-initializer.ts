@@ -11,14 +11,14 @@ import { RingBootstrap, hasRingOrLogEntries } from './ring-bootstrap.js';
 import type { EffectEmitter } from '../control-event.js';
 import type { RingUpdater } from './ring-updater.js';
 import { RestoredRingBuilder } from './restored-ring-builder.js';
-import { RingRecovery, type RecoveryOptions, type RecoveryStep } from './ring-recovery.js';
+import { RingRecovery, type RingRecoveryOptions, type RingRecoveryStep } from './ring-recovery.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
-type Adopted = Pick<Extract<RecoveryStep, { type: 'adopt' }>, 'homes' | 'accepted'>;
+type Adopted = Pick<Extract<RingRecoveryStep, { type: 'adopt' }>, 'homes' | 'accepted'>;
 
 const noneAdopted: Adopted = { homes: [], accepted: null };
 
-interface InitializerOptions extends Omit<RecoveryOptions, 'replacementDelayMs'> {
+interface InitializerOptions extends Omit<RingRecoveryOptions, 'replacementDelayMs'> {
   limits: Limits;
   /**
    * The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`. '' starts an empty

@@ -18,7 +18,7 @@ import {
 import { findRingRecoveryDataLoss } from './unsafe-ring-recovery.js';
 import { planRingRecovery, type RingRecoveryResponse } from './plan-ring-recovery.js';
 
-export type RecoveryStep =
+export type RingRecoveryStep =
   | { type: 'wait'; waitingFor: string }
   /**
    * Persist `record` as the recovered ring configuration. Its version and epoch counter are the highest that
@@ -27,7 +27,7 @@ export type RecoveryStep =
    */
   | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: UnconfirmedDataLoss | null };
 
-export interface RecoveryOptions {
+export interface RingRecoveryOptions {
   topology: ClusterTopology;
   home: string;
   replacementDelayMs: number;
@@ -59,7 +59,7 @@ export class RingRecovery {
   loss: UnconfirmedDataLoss | null = null;
 
   constructor(
-    private readonly options: RecoveryOptions,
+    private readonly options: RingRecoveryOptions,
     private readonly workers: WorkerDirectory,
     /** ID of this recovery's requests, used to ignore responses that belong to an earlier recovery. */
     private readonly requestId: number,
@@ -93,7 +93,7 @@ export class RingRecovery {
    * @param outdated - The outdated copy in the ring store, or null if the ring is missing.
    * @param seen - The highest version and epoch in any worker report.
    */
-  step(outdated: RingRecord | null, seen: HighestReportedCounters, now: number): RecoveryStep {
+  step(outdated: RingRecord | null, seen: HighestReportedCounters, now: number): RingRecoveryStep {
     const { workers } = this;
     const expected = workers.all().filter((worker) => worker.expected !== null);
     for (const response of this.responses.values()) this.takeReplicas(response);
@@ -157,7 +157,7 @@ export class RingRecovery {
    * Returns the recovery step for the case that workers have data but none has a ring configuration. Recovery
    * then waits for an administrator to investigate.
    */
-  private withoutRing(): RecoveryStep {
+  private withoutRing(): RingRecoveryStep {
     const hasEntries = ({ replicas }: WorkerRecord) =>
       [...replicas.values()].some(({ lastSeq }) => lastSeq > 0);
     const holder = this.workers.all().find(hasEntries)?.id ?? 'a worker';

@@ -29,7 +29,7 @@ import {
 import { liveVoters, servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
 import type { ControllerView } from './controller-view.js';
 import { listActiveOperations } from './active-operations.js';
-import { restartSafety } from './restart-safety.js';
+import { assessRestartSafety } from './restart-safety.js';
 
 export type ControlSnapshot = Pick<ClusterSnapshot, 'workers' | 'ages' | 'partitions' | 'works'> & {
   head: Omit<ClusterSummary, 'controller' | 'active' | 'remainingMs' | 'heartbeatTimeoutMs'>;
@@ -40,7 +40,9 @@ export function buildStatusSnapshot(controllerView: ControllerView): ControlSnap
   const { view } = controllerView;
   const partitions = view === null ? [] : partitionSnapshots(controllerView, view, status.workers);
   const lags = view === null ? new Map<WorkerId, Lag>() : lagsOf(view);
-  const safety = new Map(restartSafety(controllerView, status).map(({ id, ...restart }) => [id, restart]));
+  const safety = new Map(
+    assessRestartSafety(controllerView, status).map(({ id, ...restart }) => [id, restart]),
+  );
   const workers = status.workers.map((worker) =>
     workerSnapshot(worker, lags.get(worker.id), safety.get(worker.id) ?? unknownSafety),
   );

@@ -137,9 +137,9 @@ function countRoles(record: RingRecord | null) {
 }
 
 /** Replication state of a partition. It is independent of whether the partition is moving. */
-export type PartitionState = 'fullyReplicated' | 'underReplicated' | 'withoutQuorum';
+export type ReplicationState = 'fullyReplicated' | 'underReplicated' | 'withoutQuorum';
 
-export function partitionState(view: PlannerInput, partition: number): PartitionState {
+export function partitionState(view: PlannerInput, partition: number): ReplicationState {
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0 || !hasQuorum(view, record)) return 'withoutQuorum';
   if (view.unavailableReason(partition) !== '') return 'withoutQuorum';

@@ -7,7 +7,7 @@ import { type PlannerInput, servingPrimaryReport } from '../planning/planner-inp
 import type { ReconfigurationOutcome } from '../reconfiguration-task.js';
 import { ReconfigurationEventBatcher, type ReconfigurationEvent } from './reconfiguration-events.js';
 import { SettlingPartitionTracker } from './settling-partitions.js';
-import { reachesQuorum } from '../planning/reachability.js';
+import { primaryReachesQuorum } from '../planning/reachability.js';
 
 /**
  * Time for which a partition may be without a serving primary before it is reported as unavailable, in
@@ -39,7 +39,7 @@ export class PartitionHealthTracker {
     this.settling.update(view);
     const reasons = new Map(absent);
     for (const [partition, record] of view.record.partitions.entries()) {
-      if (servingPrimaryReport(view, partition) !== null && reachesQuorum(view, record)) {
+      if (servingPrimaryReport(view, partition) !== null && primaryReachesQuorum(view, record)) {
         this.unavailableSince.delete(partition);
         this.failures.delete(partition);
       } else if (!this.unavailableSince.has(partition)) this.unavailableSince.set(partition, view.now);

@@ -45,7 +45,7 @@ export function describeRestartBlocker(others: readonly Known[], isFullyReplicat
 }
 
 /** Returns, for every known worker, whether it can be restarted safely and, if not, the reason. */
-export function restartSafety(
+export function assessRestartSafety(
   controllerView: ControllerView,
   { workers, partitions }: ClusterStatus = buildClusterStatus(controllerView),
 ): RestartSafety[] {

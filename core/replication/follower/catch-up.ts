@@ -13,7 +13,7 @@ import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { Applier } from '../table/applier.js';
+import type { TableApplier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { resetLogTimeFromEntry, resetLogTime } from '../state/log-time.js';
 import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
@@ -64,7 +64,7 @@ function chunkPauseMs(bytes: number, limits: Limits): number {
 export class FollowerCatchUp {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: Applier,
+    private readonly applier: TableApplier,
   ) {}
 
   /** Starts reconciling the log after a message from a leader whose epoch is above the log's synced epoch. */

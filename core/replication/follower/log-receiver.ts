@@ -9,7 +9,7 @@ import { WireError } from '../../protocol/wire/wire.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { Applier } from '../table/applier.js';
+import type { TableApplier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { FollowerCatchUp } from './catch-up.js';
 import { resetLogTimeFromEntry } from '../state/log-time.js';
@@ -28,7 +28,7 @@ type RefusalReason = PeerMessageOf<'refusal'>['reason'];
 export class LogReceiver {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: Applier,
+    private readonly applier: TableApplier,
     private readonly catchUp: FollowerCatchUp,
     private readonly leadership: { stepDown(replica: Replica, reason: string): void },
   ) {}

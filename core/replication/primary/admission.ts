@@ -13,7 +13,7 @@ import type { TransactionOperation } from '../../protocol/model/transaction.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Leader } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import type { Applier } from '../table/applier.js';
+import type { TableApplier } from '../table/applier.js';
 import { isServing } from './read-lease.js';
 
 /** Builds the outcome of a request that was definitely not applied. */
@@ -35,7 +35,7 @@ export function checkCanServe(replica: Replica | undefined, epoch: number) {
 /** Returns why this primary cannot accept a write now, or null if it can. */
 export function checkWriteAdmission(
   context: ReplicaContext,
-  applier: Applier,
+  applier: TableApplier,
   leader: Leader,
   operation: WriteOperation,
 ): WriteOutcome | null {

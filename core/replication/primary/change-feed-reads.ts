@@ -8,7 +8,7 @@ import {
   type ChangeFeedReadRequest,
 } from '../../protocol/messages/change-feed-message.js';
 import type { Entry } from '../../protocol/wire/entry.js';
-import type { HistoryReadOutcome, HistoryRead } from '../../protocol/messages/history.js';
+import type { LogRangeOutcome, LogRangeRead } from '../../protocol/messages/history-message.js';
 import type { Version } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
@@ -28,7 +28,7 @@ const diskReadsMax = 32;
 const tooMany = notApplied('overloaded', 'too many concurrent history reads');
 
 export type ChangesCallback = (outcome: ChangesOutcome) => void;
-export type HistoryReadCallback = (outcome: HistoryReadOutcome) => void;
+export type LogRangeCallback = (outcome: LogRangeOutcome) => void;
 
 /** Serves reads of committed log entries. */
 export class ChangeFeedReader {
@@ -80,10 +80,10 @@ export class ChangeFeedReader {
   /**
    * Reads a range of committed entries. Any replica can serve this, because committed entries never change.
    */
-  readPast(replica: Replica, read: HistoryRead, done: HistoryReadCallback): void {
+  readPast(replica: Replica, read: LogRangeRead, done: LogRangeCallback): void {
     const { fromSeq, throughSeq, bytesMax } = read;
     const { log } = replica;
-    const answer = (outcome: HistoryReadOutcome) => this.answer(done, outcome);
+    const answer = (outcome: LogRangeOutcome) => this.answer(done, outcome);
     if (replica.deleting || log.syncedEpoch === 0)
       return answer(notApplied('moved', 'this worker has no replica of the partition'));
     const { baseSeq } = log.durable;

@@ -51,7 +51,11 @@ export class ReadHandler {
     const key = operationKeyString(operation);
     const seq = latestUnappliedSeq(leader, key, readableSeq(replica));
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
-    const outcome = readOutcome(replica, seq === null ? row : rowOf(replica.log.unappliedAt(seq), key), null);
+    const outcome = buildReadOutcome(
+      replica,
+      seq === null ? row : rowOf(replica.log.unappliedAt(seq), key),
+      null,
+    );
     this.confirm(replica, leader, outcome, done);
   }
 
@@ -67,7 +71,7 @@ export class ReadHandler {
     if (minVersion !== null && throughSeq < minVersion.seq) return false;
     const seq = this.committedEntry(replica, operationKeyString(operation), throughSeq);
     const newest = seq === null ? row : rowOf(replica.log.unappliedAt(seq), operationKeyString(operation));
-    const outcome = readOutcome(replica, newest, this.staleMs(replica));
+    const outcome = buildReadOutcome(replica, newest, this.staleMs(replica));
     this.context.stats.readsByReplica += 1;
     this.context.answer(() => done(outcome));
     return true;
@@ -187,7 +191,7 @@ function rowOf(entry: Entry, key: string): Row | null {
   return { version: content.version, contentType: content.contentType, value: content.value };
 }
 
-export function readOutcome(replica: Replica, row: Row | null, staleMs: number | null): ReadOutcome {
+export function buildReadOutcome(replica: Replica, row: Row | null, staleMs: number | null): ReadOutcome {
   const { partition } = replica;
   if (row === null) return { type: 'missing', partition, staleMs };
   return { type: 'found', row, valueBytes: row.value.length, partition, staleMs };

@@ -22,7 +22,7 @@ import { blockedByOwners } from './dependent-key-operations.js';
 import { evaluateTransaction, findBlockingOwners, type StoredRows } from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
-import type { Applier } from '../table/applier.js';
+import type { TableApplier } from '../table/applier.js';
 import { notApplied, checkWriteAdmission } from './admission.js';
 import {
   isRetryOf,
@@ -61,7 +61,7 @@ const notFinalized = notApplied('unavailable', 'the cluster upgrade is not final
 export class WriteHandler {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: Applier,
+    private readonly applier: TableApplier,
     private readonly reads: ReadHandler,
   ) {}
 

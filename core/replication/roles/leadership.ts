@@ -13,11 +13,11 @@ import {
   type PartitionRecord,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { acknowledgedPositions, type Applier } from '../table/applier.js';
+import { acknowledgedPositions, type TableApplier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { SnapshotSender } from '../primary/snapshot-sender.js';
 import { initializeLogTime } from '../state/log-time.js';
-import { indexUnappliedEntry, setConfiguration, type Leader } from '../state/leader.js';
+import { indexUnappliedEntry, setLeaderMembers, type Leader } from '../state/leader.js';
 import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/model/operation.js';
@@ -33,7 +33,7 @@ const primaryChanged: WriteOutcome = { type: 'unknown', reason: 'the primary cha
 export class Leadership {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: Applier,
+    private readonly applier: TableApplier,
     private readonly snapshots: SnapshotSender,
   ) {}
 
@@ -100,7 +100,7 @@ export class Leadership {
       origin,
       progress: 0,
     };
-    setConfiguration(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
+    setLeaderMembers(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
     // Drop epochs without entries, which would otherwise accumulate during repeated failed reconfigurations.
     const written = replica.log.epochStarts.filter(({ firstSeq }) => firstSeq < startSeq);
     const epochStarts = [...written.slice(1 - epochStartsMax), { epoch, firstSeq: startSeq }];
@@ -164,7 +164,7 @@ export class Leadership {
   /** Applies a change of voters or learners within the epoch. */
   configure(replica: Replica, leader: Leader, record: PartitionRecord): void {
     const nextSeq = replica.log.lastSeq + 1;
-    const gone = setConfiguration(leader, this.context.self.id, record, nextSeq, this.context.now);
+    const gone = setLeaderMembers(leader, this.context.self.id, record, nextSeq, this.context.now);
     for (const progress of gone) this.snapshots.end(progress);
     this.context.changed(replica);
     this.context.wantFlush(replica);

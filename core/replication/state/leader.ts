@@ -263,7 +263,7 @@ export function createFollowerProgress(
  * Updates the leader's voters and learners, preserving the progress of those that remain. Returns the
  * progress of those that were removed.
  */
-export function setConfiguration(
+export function setLeaderMembers(
   leader: Leader,
   self: WorkerId,
   members: { voters: ReplicaIdentity[]; learners: ReplicaIdentity[] },
@@ -315,7 +315,7 @@ export function latestUnappliedSeq(leader: Leader, key: string, throughSeq: numb
  * index of unapplied entries and records them in the row cache. The table must contain all entries up to
  * `appliedSeq`.
  */
-export function releaseAppliedEntries(
+export function unindexAppliedEntries(
   leader: Leader,
   applied: readonly Entry[],
   appliedSeq: number,

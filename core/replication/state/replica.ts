@@ -156,7 +156,7 @@ export interface Replica {
 }
 
 export function createReplica(partition: number): Replica {
-  return recoveredReplica({
+  return replicaFromRecovered({
     partition,
     promisedEpoch: 0,
     syncedEpoch: 0,
@@ -174,7 +174,7 @@ export function createReplica(partition: number): Replica {
   });
 }
 
-export function recoveredReplica(found: RecoveredReplica): Replica {
+export function replicaFromRecovered(found: RecoveredReplica): Replica {
   return {
     partition: found.partition,
     promisedEpoch: found.promisedEpoch,

@@ -14,7 +14,7 @@ import { archivedSeq, archiveRetentionBytesMax } from '../state/archive-cursors.
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
 import { historyQuotaPerLog } from '../state/history-quota.js';
-import { releaseAppliedEntries } from '../state/leader.js';
+import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseApplied, type Replica } from '../state/replica.js';
 import { ApplySchedule } from './apply-schedule.js';
 
@@ -52,7 +52,7 @@ interface Batch {
 }
 
 /** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
-export class Applier {
+export class TableApplier {
   private isApplying = false;
   /**
    * The entries of the current batch, by replica, that are applied to the table but not yet released from
@@ -274,7 +274,7 @@ export class Applier {
     if (replica.tableGeneration !== generation) return;
     replica.log.markApplied(entries.length);
     if (replica.leader !== null)
-      releaseAppliedEntries(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
+      unindexAppliedEntries(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
     releaseApplied(replica);
     this.wake(replica);
   }

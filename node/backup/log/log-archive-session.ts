@@ -12,7 +12,7 @@ import type {
 } from '../../../core/backup/log-archive-message.js';
 import { CommittedFeed, type CommittedEntrySource } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
-import type { Child } from '../supervisor.js';
+import type { BackupChild } from '../supervisor.js';
 
 type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 
@@ -39,7 +39,7 @@ export class LogArchiveSession {
   constructor(
     private run: string,
     private readonly replicas: CommittedEntrySource,
-    private readonly child: Child<LogArchiverCommand>,
+    private readonly child: BackupChild<LogArchiverCommand>,
     private report: (report: LogArchiveReport) => void,
   ) {
     this.committedFeed = new CommittedFeed({

@@ -13,7 +13,7 @@ import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
 import { TableFile } from '../../storage/table/table-file.js';
 import { rowChecksum, type StoredIdempotencyRecord, type StoredRow } from '../../../platform/row-checksum.js';
-import { type SnapshotRecord, logTimeRecord, toSnapshotRecord } from '../../storage/table/table-row.js';
+import { type SnapshotRecord, logTimeRecord, toSnapshotRecord } from '../../storage/table/snapshot-record.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
 export interface RestoredPartition {
@@ -25,7 +25,7 @@ export interface RestoredPartition {
   close(): void;
 }
 
-export interface LocalStorePlan {
+export interface RestoredStorePlan {
   directory: string;
   clusterId: string;
   /**
@@ -53,7 +53,7 @@ const snapshotNumber = 1;
  * @throws `StorageError` if the data cannot be stored.
  */
 export async function buildLocalStore(
-  { directory, clusterId, newStoreId, limits, restoreCommand }: LocalStorePlan,
+  { directory, clusterId, newStoreId, limits, restoreCommand }: RestoredStorePlan,
   read: (partition: number) => Promise<RestoredPartition>,
   onProgress: (count: number) => void,
 ): Promise<string> {

@@ -16,7 +16,7 @@ import { hostsAnyReplica, type RingRecord } from '../../../core/ring/ring-record
 import type { Clock, Restorer } from '../../ports.js';
 import type { LoaderTask, LoaderReport } from './loader.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
-import { startChild, type Child } from '../supervisor.js';
+import { startChild, type BackupChild } from '../supervisor.js';
 
 export interface RestorerOptions {
   worker: string;
@@ -35,7 +35,7 @@ const retryDelayMs = 3_000;
 export class LocalStoreRestorer implements Restorer {
   private readonly staging: RestoreStagingDirectory;
   private state: RestoreState = initialState;
-  private child: Child<LoaderTask> | null = null;
+  private child: BackupChild<LoaderTask> | null = null;
   /** The task that was last sent to the child process that loads the backup, as JSON. */
   private task = '';
   private specJson = '';

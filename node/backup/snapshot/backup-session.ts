@@ -14,7 +14,7 @@ import { epochAt } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
 import { CommittedFeed, type CommittedEntrySource } from '../committed-feed.js';
-import type { Child } from '../supervisor.js';
+import type { BackupChild } from '../supervisor.js';
 
 /** The worker's replicas, as needed by a backup session. */
 export interface BackupReplicas extends CommittedEntrySource {
@@ -42,7 +42,7 @@ export class BackupSession {
   constructor(
     private readonly run: string,
     private readonly replicas: BackupReplicas,
-    private readonly child: Child<BackupWriterCommand>,
+    private readonly child: BackupChild<BackupWriterCommand>,
     private readonly report: (report: BackupReport) => void,
   ) {
     this.committedFeed = new CommittedFeed({

@@ -30,9 +30,9 @@ import {
   createWriteRequest,
   InFlightRequests,
   isRetryable,
-  readTimedOut,
-  valueBytes,
-  writeTimedOut,
+  timedOutReadOutcome,
+  writeValueBytes,
+  timedOutWriteOutcome,
   type ReadRequest,
   type Request,
   type WriteRequest,
@@ -176,7 +176,7 @@ export class Coordinator {
   }
 
   private begin(request: Request): void {
-    const bytes = valueBytes(request);
+    const bytes = writeValueBytes(request);
     const bytesMax = inFlightByteLimit(bytes, this.maxRequestBytes);
     if (this.requests.size >= this.maxRequests || this.requests.bytes + bytes > bytesMax) {
       this.counts.overloaded += 1;
@@ -209,7 +209,7 @@ export class Coordinator {
         const detail = `${route.peer} must be upgraded for this request`;
         return this.retryQueue.pause(request, 'unavailable', detail);
       }
-      if (valueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
+      if (writeValueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
       else this.forwardWhenWritable(request, route.peer, record);
       return;
     }
@@ -302,11 +302,11 @@ export class Coordinator {
     const deadlineMs = this.options.limits.requestDeadlineMs;
     this.counts.timedOut += 1;
     if (request.kind === 'write') {
-      const outcome = writeTimedOut(request, deadlineMs);
+      const outcome = timedOutWriteOutcome(request, deadlineMs);
       this.finish(request);
       request.done(outcome);
     } else {
-      const outcome = readTimedOut(request, deadlineMs);
+      const outcome = timedOutReadOutcome(request, deadlineMs);
       this.finish(request);
       request.done(outcome);
     }

@@ -2,7 +2,7 @@
  * The entry point for all data requests on a worker. It combines the coordinator for single keys with
  * listings, version history, watches and key expiry, and routes the peer messages that they exchange.
  */
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
+import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { ReadOperation, WriteOperation } from '../../../core/protocol/model/operation.js';
 import type { Checksum } from '../../../core/protocol/wire/entry.js';

@@ -112,7 +112,7 @@ export function createReadRequest(
   };
 }
 
-export function valueBytes(request: Request): number {
+export function writeValueBytes(request: Request): number {
   return request.kind === 'write' ? request.operation.value.length : 0;
 }
 
@@ -152,7 +152,7 @@ export function outcomeAfterAmbiguousWrite(outcome: WriteOutcome): WriteOutcome 
 }
 
 /** Returns the outcome of a write that has reached its deadline. */
-export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteOutcome {
+export function timedOutWriteOutcome(request: WriteRequest, deadlineMs: number): WriteOutcome {
   if (request.stage.type !== 'waiting')
     return { type: 'unknown', reason: `sent to a replica, which did not respond within ${deadlineMs} ms` };
   if (request.mayBeApplied)
@@ -160,7 +160,7 @@ export function writeTimedOut(request: WriteRequest, deadlineMs: number): WriteO
   return { type: 'notApplied', reason: request.reason, detail: request.detail };
 }
 
-export function readTimedOut(request: ReadRequest, deadlineMs: number): ReadOutcome {
+export function timedOutReadOutcome(request: ReadRequest, deadlineMs: number): ReadOutcome {
   if (request.stage.type === 'waiting')
     return { type: 'notApplied', reason: request.reason, detail: request.detail };
   const detail = `no replica responded within ${deadlineMs} ms`;
@@ -184,7 +184,7 @@ export class InFlightRequests {
     else this.last.next = request;
     this.last = request;
     this.size += 1;
-    this.bytes += valueBytes(request);
+    this.bytes += writeValueBytes(request);
   }
 
   /** Removes a request. Call this exactly once for each added request. */
@@ -197,6 +197,6 @@ export class InFlightRequests {
     request.previous = null;
     request.next = null;
     this.size -= 1;
-    this.bytes -= valueBytes(request);
+    this.bytes -= writeValueBytes(request);
   }
 }

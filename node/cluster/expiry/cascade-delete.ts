@@ -53,7 +53,7 @@ interface Cascade {
  */
 const timeoutMs = 5_000;
 const noBytes = new Uint8Array(0);
-export const defaultFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
+export const unusedOperationFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
 export class CascadeDeleter {
@@ -210,15 +210,20 @@ export class CascadeDeleter {
   private submit({ partition, epoch }: Cascade, batch: Transaction, done: BatchCallback): void {
     // The remaining dependents are not committed yet.
     if (batch.operations.length === 0) return done('later');
-    this.local.write(partition, epoch, toWriteOperation(batch.operations, batch.conditions), (outcome) => {
-      if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
-      else done(outcome.type === 'applied' ? 'done' : 'later');
-    });
+    this.local.write(
+      partition,
+      epoch,
+      toInternalTransaction(batch.operations, batch.conditions),
+      (outcome) => {
+        if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
+        else done(outcome.type === 'applied' ? 'done' : 'later');
+      },
+    );
   }
 }
 
 /** Returns the write that executes an internal transaction. */
-export function toWriteOperation(
+export function toInternalTransaction(
   operations: TransactionOperation[],
   conditions: Transaction['conditions'] = [],
 ): WriteOperation {
@@ -256,12 +261,17 @@ function addDependentDeletes(batch: Transaction, owner: BlockingOwner, { rows, n
   const [marker, ...dependents] = rows;
   if (marker === undefined) return;
   if (version !== null) conditions.push({ key, version, exists: true });
-  if (dueAt !== null) operations.push({ ...defaultFields, type: 'close', key, by: dueAt });
+  if (dueAt !== null) operations.push({ ...unusedOperationFields, type: 'close', key, by: dueAt });
   for (const row of dependents)
-    operations.push({ ...defaultFields, type: 'endTied', key: parseDependentKey(row.key, key), value: key });
+    operations.push({
+      ...unusedOperationFields,
+      type: 'endTied',
+      key: parseDependentKey(row.key, key),
+      value: key,
+    });
   if (next !== null) return;
   conditions.push({ key: dependentsMarkerKey(key), version: marker.version, exists: true });
-  operations.push({ ...defaultFields, type: 'delete', key: dependentsMarkerKey(key) });
+  operations.push({ ...unusedOperationFields, type: 'delete', key: dependentsMarkerKey(key) });
 }
 
 /**

@@ -14,7 +14,12 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
-import { CascadeDeleter, defaultFields, scanFirstRows, toWriteOperation } from './cascade-delete.js';
+import {
+  CascadeDeleter,
+  unusedOperationFields,
+  scanFirstRows,
+  toInternalTransaction,
+} from './cascade-delete.js';
 import { interceptWrites } from '../intercept-writes.js';
 
 const retryMs = 500;
@@ -108,8 +113,12 @@ export class ExpirySweeper {
   private checkpointClock(partition: number): void {
     const epoch = this.ledEpochs.get(partition);
     if (epoch === undefined) return;
-    const operation: TransactionOperation = { ...defaultFields, type: 'checkpointClock', key: logClockKey };
-    this.local.write(partition, epoch, toWriteOperation([operation]), () => undefined);
+    const operation: TransactionOperation = {
+      ...unusedOperationFields,
+      type: 'checkpointClock',
+      key: logClockKey,
+    };
+    this.local.write(partition, epoch, toInternalTransaction([operation]), () => undefined);
   }
 
   private scheduleScan(partition: number, ms: number): void {
@@ -153,8 +162,8 @@ export class ExpirySweeper {
     const claims: TransactionOperation[] = [];
     for (const { at, key } of due) {
       const job = jobOfClaim(key);
-      if (job === null) keys.push({ ...defaultFields, type: 'end', key, by: at });
-      else claims.push({ ...defaultFields, type: 'release', key: job, by: at });
+      if (job === null) keys.push({ ...unusedOperationFields, type: 'end', key, by: at });
+      else claims.push({ ...unusedOperationFields, type: 'release', key: job, by: at });
     }
     const batches = keys.length > 0 ? [keys] : [];
     for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)
@@ -162,7 +171,7 @@ export class ExpirySweeper {
     let left = batches.length;
     let isDone = true;
     for (const operations of batches)
-      this.cascades.write(partition, epoch, toWriteOperation(operations), (outcome) => {
+      this.cascades.write(partition, epoch, toInternalTransaction(operations), (outcome) => {
         isDone &&= outcome.type === 'applied' || outcome.type === 'unchanged';
         left -= 1;
         if (left === 0) this.scheduleScan(partition, isDone ? 0 : retryMs);

@@ -8,8 +8,8 @@ import type {
   HistoryResponse,
   HistoryRequest,
   HistoricalVersion,
-  HistoryReadOutcome,
-} from '../../../core/protocol/messages/history.js';
+  LogRangeOutcome,
+} from '../../../core/protocol/messages/history-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';
 
@@ -80,7 +80,7 @@ class BackwardScan {
     this.local.readHistory(this.request.partition, read, (outcome) => this.onChunk(fromSeq, outcome));
   }
 
-  private onChunk(fromSeq: number, outcome: HistoryReadOutcome): void {
+  private onChunk(fromSeq: number, outcome: LogRangeOutcome): void {
     if (outcome.type === 'notApplied') return this.done(rejected(outcome.detail));
     const { entries, baseSeq, lastSeq } = outcome;
     if (this.nextSeq > lastSeq) {

@@ -9,7 +9,7 @@ import {
   type HistoryResponse,
   type HistoryQuery,
   type HistoryResult,
-} from '../../../core/protocol/messages/history.js';
+} from '../../../core/protocol/messages/history-message.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../../core/ring/hash.js';

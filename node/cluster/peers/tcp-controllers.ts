@@ -12,7 +12,7 @@ import type { Hello } from '../../../core/protocol/messages/peer-message.js';
 import type { Logger } from '../../../platform/logger.js';
 import type { FramedStream, StreamClosure } from '../../../platform/stream/framed-stream.js';
 import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
-import type { Controllers, WorkerInbox } from '../../ports.js';
+import type { ControllerConnections, WorkerInbox } from '../../ports.js';
 
 const controllersMax = 16;
 /**
@@ -22,7 +22,7 @@ const controllersMax = 16;
  */
 const idleTimeoutFactor = 3;
 
-export class TcpControllers implements Controllers {
+export class TcpControllers implements ControllerConnections {
   private readonly streams = new Map<string, FramedStream>();
 
   constructor(

@@ -15,7 +15,7 @@ import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { PeerRpc } from '../coordinator/peer-rpc.js';
-import { coalesce } from '../event-loop-budget.js';
+import { oncePerIteration } from '../event-loop-budget.js';
 
 /** Name of the RPC with which a worker long-polls another worker for committed changes. */
 export const changesRpcKind = 'changes';
@@ -62,7 +62,7 @@ export class ChangeFeedServer {
     /** Runs a function once, at the end of the current event loop iteration. */
     defer: (run: () => void) => void,
   ) {
-    this.scheduleRead = coalesce(defer, () => {
+    this.scheduleRead = oncePerIteration(defer, () => {
       for (const poll of [...this.waiting])
         if (poll.changed.size > 0 && poll.reads === 0) this.readChanged(poll);
     });

@@ -18,7 +18,7 @@ import { thresholds } from '../../../core/thresholds.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { routeToPrimary } from '../coordinator/route.js';
 import { changesRpcKind, type ChangeFeedServer } from './change-feed-server.js';
-import { coalesce } from '../event-loop-budget.js';
+import { oncePerIteration } from '../event-loop-budget.js';
 
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
 const waitMs = 2_000;
@@ -65,7 +65,7 @@ export class ChangeFeed {
    * Schedules the next long polls for the end of the event loop iteration, so that all partitions with the
    * same primary share one request.
    */
-  private readonly schedulePoll = coalesce(
+  private readonly schedulePoll = oncePerIteration(
     (run) => this.options.defer(run),
     () => this.poll(),
   );

@@ -13,7 +13,7 @@ import { ChangeFeedFreshnessTracker } from './feed-freshness.js';
 import { Subscription, type SharedChangeFeed } from './subscription.js';
 import type { WatchRequest, WatchSink } from '../../ports.js';
 import { WatchIndex } from './watch-index.js';
-import { coalesce } from '../event-loop-budget.js';
+import { oncePerIteration } from '../event-loop-budget.js';
 
 /**
  * Size of a value that costs as much to send to a watcher as the fixed overhead of one delivery, in bytes.
@@ -80,9 +80,9 @@ export class WatchHub implements SharedChangeFeed {
       gone: (partition) => this.onFeedGap(partition),
       sending: () => this.freshness.advanceRound(),
     });
-    this.scheduleDelivery = coalesce(options.defer, () => this.deliverQueued());
+    this.scheduleDelivery = oncePerIteration(options.defer, () => this.deliverQueued());
     // One response confirms many partitions, so subscriptions are checked once per event loop iteration.
-    const scheduleNotify = coalesce(options.defer, () => this.notifyUnconfirmed());
+    const scheduleNotify = oncePerIteration(options.defer, () => this.notifyUnconfirmed());
     this.freshness = new ChangeFeedFreshnessTracker(options, () => {
       if (this.unconfirmed.size > 0) scheduleNotify();
     });

@@ -20,7 +20,7 @@ import { preconditionFailureMessages, lockLostMessage, errorCodes } from './kv-r
 import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
 import { jsonResponse } from './transaction-response.js';
 import * as z from 'zod';
-import { boundedArray, operationUnion, validate } from '../../service/json-validation.js';
+import { boundedArray, operationUnion, validateJson } from '../../service/json-validation.js';
 import { withCurrentNames } from '../../service/legacy-names.js';
 import { createGetCommand } from '../../service/operations/get.js';
 import {
@@ -29,7 +29,7 @@ import {
   keyField,
   putSchema,
   toDelete,
-  toKey,
+  parseKeyField,
   toPut,
   ttlField,
 } from '../../service/write-fields.js';
@@ -152,7 +152,7 @@ export const batchKeyLengthMax = 255 - `#${batchItemsMax}`.length;
  * @throws KvorumError if the body is malformed.
  */
 function parseBatch(body: Uint8Array, idempotencyKey: string, limits: Limits): BatchItem[] {
-  return validate(compiledSchema, parseJson(body), 'the body', 'operation').map((row, index) =>
+  return validateJson(compiledSchema, parseJson(body), 'the body', 'operation').map((row, index) =>
     toItem(row, `operation ${index}`, idempotencyKey === '' ? '' : `${idempotencyKey}#${index}`, limits),
   );
 }
@@ -165,14 +165,14 @@ function toItem(
 ): BatchItem {
   switch (row.op) {
     case 'get':
-      return createGetCommand(toKey(row.key, where));
+      return createGetCommand(parseKeyField(row.key, where));
     case 'put':
       return Object.assign(toPut(row, where, limits), { idempotencyKey, waitMs: null });
     case 'delete':
       return Object.assign(toDelete(row, where), { idempotencyKey });
     case 'renew': {
       const version = row.ifMatch?.[0] ?? null;
-      const key = toKey(row.key, where);
+      const key = parseKeyField(row.key, where);
       return { type: 'renew', key, version, ttlMs: secondsToMs(row.ttl), idempotencyKey };
     }
   }

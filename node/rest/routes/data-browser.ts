@@ -3,7 +3,7 @@
  * no token. It accesses keys through the API like any other client.
  */
 import type { Express } from 'express';
-import { addGetRoute, jsonResponse, rejectOtherMethods } from '../../../platform/http/probe-routes.js';
+import { addGetRoute, sendJson, rejectOtherMethods } from '../../../platform/http/probe-routes.js';
 import { serveStaticAssets } from '../../../platform/http/static-routes.js';
 
 export const dataBrowserPath = '/ui/';
@@ -20,7 +20,7 @@ export function addDataBrowser(app: Express, statusPageUrl: string | null): void
   // A relative redirect also works behind a proxy.
   app.get('/ui', (_request, response) => response.redirect(308, 'ui/'));
   addGetRoute(app, `${dataBrowserPath}links.json`, (_request, response) =>
-    jsonResponse(response, { livePage: statusPageUrl }),
+    sendJson(response, { livePage: statusPageUrl }),
   );
   serveStaticAssets(app, /^\/ui\//, dataBrowserAssets);
   rejectOtherMethods(app, dataBrowserPath);

@@ -1,6 +1,6 @@
 /** `/v1/history`: lists the retained versions of a key, latest first. */
 import { keyBytesUpperBound } from '../../../core/limits.js';
-import type { HistoricalVersion } from '../../../core/protocol/messages/history.js';
+import type { HistoricalVersion } from '../../../core/protocol/messages/history-message.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
 import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
 import { commandEndpoint } from '../endpoint.js';

@@ -1,7 +1,7 @@
 /** `/v1/import`: passes the request body to the import operation as it arrives. */
 import type { Express, Request, Response } from 'express';
 import { KvorumError } from '../../../core/errors.js';
-import { jsonResponse, rejectOtherMethods, sendResponse } from '../../../platform/http/probe-routes.js';
+import { sendJson, rejectOtherMethods, sendResponse } from '../../../platform/http/probe-routes.js';
 import { toAsciiJson, problemDetails, problemResponse } from '../../../platform/http/response.js';
 import { randomId } from '../../../platform/random.js';
 import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/file-importer.js';
@@ -39,7 +39,7 @@ export function addImportRoute(app: Express, { service, authorizer }: ImportServ
     if (slot === null) throw notAppliedError('overloaded', 'this worker is running too many imports');
     try {
       const body = slot.chunks(authorizer === null ? request : throttleBody(request, authorizer, auth));
-      jsonResponse(response, formatResult(await file.run(body), options));
+      sendJson(response, formatResult(await file.run(body), options));
     } catch (error) {
       if (error instanceof ImportEvictedError) {
         const problem = 'The upload was too slow while other imports were waiting';

@@ -23,7 +23,7 @@ import {
   installOriginGuard,
   installFallbackHandlers,
   addGetRoute,
-  jsonResponse,
+  sendJson,
   type ProbeOptions,
 } from '../../../platform/http/probe-routes.js';
 import { formatReadableJson } from '../../../platform/http/readable-json.js';
@@ -107,10 +107,10 @@ const unthrottledPaths = new Set(['/livez', '/readyz', '/startupz', importPath])
 
 function addRoutes(app: Express, options: StatusAppOptions): void {
   const { statusProviders, authorizer } = options;
-  addGetRoute(app, '/', (_request, response) => jsonResponse(response, index(options.workerId)));
+  addGetRoute(app, '/', (_request, response) => sendJson(response, index(options.workerId)));
   addGetRoute(app, '/v1/ring', (request, response) => {
     authorizeRequest(authorizer, request, { type: 'view' });
-    jsonResponse(response, requireRing(statusProviders.ring()));
+    sendJson(response, requireRing(statusProviders.ring()));
   });
   addGetRoute(app, '/v1/status', (request, response) => {
     authorizeRequest(authorizer, request, { type: 'view' });
@@ -131,10 +131,10 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
   });
   addGetRoute(app, '/v1/whoami', (request, response) => {
     const { subject, access, rules } = identify(authorizer, request);
-    jsonResponse(response, { subject, access, rules });
+    sendJson(response, { subject, access, rules });
   });
-  addGetRoute(app, '/openapi.json', (_request, response) => jsonResponse(response, openApiDocument));
-  addGetRoute(app, '/openapi-3.0.json', (_request, response) => jsonResponse(response, openApi30Document));
+  addGetRoute(app, '/openapi.json', (_request, response) => sendJson(response, openApiDocument));
+  addGetRoute(app, '/openapi-3.0.json', (_request, response) => sendJson(response, openApi30Document));
   addProbeRoutes(app, options);
 }
 

@@ -12,7 +12,12 @@ import { formatTransactionResponse } from './transaction-response.js';
 import * as z from 'zod';
 import { delaySecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/model/transaction.js';
-import { boundedArray, operationUnion, strictObjectSchema, validate } from '../../service/json-validation.js';
+import {
+  boundedArray,
+  operationUnion,
+  strictObjectSchema,
+  validateJson,
+} from '../../service/json-validation.js';
 import { withCurrentNames } from '../../service/legacy-names.js';
 import * as fields from '../../service/write-fields.js';
 import { secondsToMs } from '../../service/write.js';
@@ -97,16 +102,16 @@ export const transactionSchema = strictObjectSchema(
 
 /** Parses the body of a transaction request into a command. Throws `KvorumError` if it is invalid. */
 function parseTransaction(body: Uint8Array, idempotencyKey: string, limits: Limits): TransactionCommand {
-  const parts = validate(transactionSchema, parseJson(body), 'the body');
+  const parts = validateJson(transactionSchema, parseJson(body), 'the body');
   return {
     type: 'transaction',
     conditions: (parts.if ?? []).map(({ key, version = null, absent }, index) => ({
-      key: fields.toKey(key, `if ${index}`),
+      key: fields.parseKeyField(key, `if ${index}`),
       version,
       exists: absent === undefined,
     })),
     writes: (parts.do ?? []).map((row, index) => toWrite(row, `do ${index}`, limits)),
-    reads: (parts.read ?? []).map((key, index) => fields.toKey(key, `read ${index}`)),
+    reads: (parts.read ?? []).map((key, index) => fields.parseKeyField(key, `read ${index}`)),
     idempotencyKey,
   };
 }
@@ -114,13 +119,13 @@ function parseTransaction(body: Uint8Array, idempotencyKey: string, limits: Limi
 function toWrite(row: z.output<typeof write>, where: string, limits: Limits): TransactionWrite {
   if (row.op === 'put') return fields.toPut(row, where, limits);
   if (row.op === 'delete') return fields.toDelete(row, where);
-  const key = fields.toKey(row.key, where, limits.maxKeyBytes);
+  const key = fields.parseKeyField(row.key, where, limits.maxKeyBytes);
   if (row.op === 'enqueue') {
     const { contentType = '', delay = 0 } = row;
-    const value = fields.toValue(row, where, limits);
+    const value = fields.valueOfRow(row, where, limits);
     return { type: 'enqueue', key, value, contentType, delayMs: secondsToMs(delay) };
   }
   const { by, min = null, max = null, ttl } = row;
   const ttlMs = ttl === undefined ? null : secondsToMs(ttl);
-  return { type: 'increment', key, by, min, max, condition: fields.toCondition(row), ttlMs };
+  return { type: 'increment', key, by, min, max, condition: fields.conditionOfRow(row), ttlMs };
 }

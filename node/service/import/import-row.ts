@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { hasHashTag } from '../../../core/ring/hash.js';
-import { quoteFieldName, validate } from '../json-validation.js';
+import { quoteFieldName, validateJson } from '../json-validation.js';
 import { withCurrentNames } from '../legacy-names.js';
 import { malformedBody } from '../json-fields.js';
 import { deleteSchema, putSchema, toDelete, toPut } from '../write-fields.js';
@@ -48,8 +48,8 @@ const deleteRow = deleteSchema(commonShape);
 export function parseImportRow(fields: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
   const permanent = { expiresAtMs: Infinity, line: 0, idempotencyKey: '' };
   if (fields.deleted === true)
-    return { ...permanent, write: toDelete(validate(deleteRow, fields, where), where) };
-  const row = validate(putRow, withCurrentNames(fields), where);
+    return { ...permanent, write: toDelete(validateJson(deleteRow, fields, where), where) };
+  const row = validateJson(putRow, withCurrentNames(fields), where);
   const put = toPut(row, where, limits);
   if (row.notBefore !== undefined) addDelay(put, row.notBefore, wallMs, where);
   const { expiresAt: expiresAtMs } = row;

@@ -10,7 +10,7 @@ import {
   defaultOperationFields,
   idempotencyConflict,
   runTransaction,
-  unexpectedResult,
+  missingResultFailure,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
@@ -82,7 +82,7 @@ function attemptClaim(
   runTransaction({ conditions: [], operations, reads: [] }, idempotencyKey, caller, context, (result) => {
     if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
     const [job] = result.rows;
-    if (job === undefined) return done(unexpectedResult);
+    if (job === undefined) return done(missingResultFailure);
     // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
     if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflict);
     const claimed = { ...result, job, attempt: result.numbers[0] };

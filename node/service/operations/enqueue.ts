@@ -7,7 +7,7 @@ import { checkQueueName } from '../write.js';
 import {
   defaultOperationFields,
   runTransaction,
-  unexpectedResult,
+  missingResultFailure,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
@@ -49,9 +49,9 @@ export const enqueue: Operation<EnqueueCommand, EnqueueResult> = {
   run(command, caller, context, done) {
     const transaction = { conditions: [], operations: operationsOfEnqueue(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
-      if (result.type !== 'applied') return done(result.type === 'unchanged' ? unexpectedResult : result);
+      if (result.type !== 'applied') return done(result.type === 'unchanged' ? missingResultFailure : result);
       const [job] = result.rows;
-      done(job === undefined ? unexpectedResult : { ...result, job: job.key });
+      done(job === undefined ? missingResultFailure : { ...result, job: job.key });
     });
   },
 };

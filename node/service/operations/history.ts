@@ -4,7 +4,7 @@ import type {
   HistoryQuery,
   HistoryResult,
   HistoricalVersion,
-} from '../../../core/protocol/messages/history.js';
+} from '../../../core/protocol/messages/history-message.js';
 import type { NotApplied } from '../../../core/protocol/model/operation.js';
 import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';

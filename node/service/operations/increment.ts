@@ -5,7 +5,7 @@ import {
   toTransactionConditions,
   defaultOperationFields,
   runTransaction,
-  unexpectedResult,
+  missingResultFailure,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
@@ -56,7 +56,7 @@ export const increment: Operation<IncrementCommand, IncrementResult> = {
     const transaction = { conditions, operations: operationsOfIncrement(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
       if (result.type === 'applied') done({ ...result, value: result.numbers[0] });
-      else done(result.type === 'unchanged' ? unexpectedResult : result);
+      else done(result.type === 'unchanged' ? missingResultFailure : result);
     });
   },
 };

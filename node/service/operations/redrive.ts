@@ -2,10 +2,10 @@
 import { originalJobKey } from '../../../core/protocol/model/queue.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
-  toEvaluation,
+  toTransactionEvaluation,
   defaultOperationFields,
   transactionOperation,
-  unexpectedResult,
+  missingResultFailure,
   type AppliedWrite,
   type StoreFailure,
 } from '../store-operations.js';
@@ -51,11 +51,11 @@ export const redrive: Operation<RedriveCommand, RedriveResult> = {
     const operation = transactionOperation(transaction, idempotencyKey, context.limits);
     operation.headOnly = true;
     context.write(caller, operation, (outcome) => {
-      const result = toEvaluation(outcome);
+      const result = toTransactionEvaluation(outcome);
       if (result.type === 'applied') done({ ...result, job: targetOf(key) });
       else if (result.type === 'rejected')
         done({ type: result.rows?.[0]?.version === null ? 'absent' : 'blocked' });
-      else done(result.type === 'unchanged' ? unexpectedResult : result);
+      else done(result.type === 'unchanged' ? missingResultFailure : result);
     });
   },
 };

@@ -28,7 +28,7 @@ import { emptyLogRows, type LogRows } from './log-rows.js';
 import type { CommitOutcome } from './log-messages.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
-import { applicationIds, migrate, refreshView, type Migration } from '../schema-migration.js';
+import { applicationIds, migrateSchema, refreshView, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   FileLockedError,
@@ -86,7 +86,7 @@ export class LogFile {
       rejectObsoleteLog(this.database);
       configureLog(this.database, options.maxPages);
       const { migrations = logMigrations } = options;
-      migrate(this.database, applicationIds.log, migrations);
+      migrateSchema(this.database, applicationIds.log, migrations);
       this.tables = new LogTables(this.database, migrations);
       this.recordReader = new LogRecordReader(this.database);
       const store = this.openStore(options);

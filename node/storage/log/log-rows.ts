@@ -37,7 +37,7 @@ export function emptyLogRows(): LogRows {
 }
 
 /** Returns whether a log transaction has no rows to write. */
-export function isEmpty(rows: LogRows): boolean {
+export function hasNoRows(rows: LogRows): boolean {
   const { slots, deletedPartitions, replicas, peerBoots, store, owner, boot } = rows;
   const count = slots.length + deletedPartitions.length + replicas.length + peerBoots.length;
   return count === 0 && store === null && owner === null && boot === null;

@@ -19,7 +19,7 @@ import {
   type ReplicaRow,
   type StoreColumns,
 } from './log-columns.js';
-import { isEmpty, type LogRows } from './log-rows.js';
+import { hasNoRows, type LogRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
 import { migrateForDataFormat } from '../schema-migration.js';
@@ -74,7 +74,7 @@ export class LogTables {
    * @throws StorageError on any other error. The process must then exit.
    */
   commit(rows: LogRows): 'done' | 'full' {
-    if (isEmpty(rows)) return 'done';
+    if (hasNoRows(rows)) return 'done';
     try {
       this.statements.begin.run();
       this.write(rows);

@@ -59,7 +59,7 @@ export function parseIdempotencyBlock(
   records: string,
   checksum: number,
 ): IdempotencyRow[] {
-  if (!isValidBlock(partition, lastSeq, records, checksum))
+  if (!isValidIdempotencyBlock(partition, lastSeq, records, checksum))
     throw new StorageError(`idempotency records of partition ${partition} are corrupt in the table`);
   return (JSON.parse(records) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, digest, logTime, result]) => {
@@ -69,7 +69,12 @@ export function parseIdempotencyBlock(
   );
 }
 
-export function isValidBlock(partition: number, lastSeq: number, records: string, checksum: number): boolean {
+export function isValidIdempotencyBlock(
+  partition: number,
+  lastSeq: number,
+  records: string,
+  checksum: number,
+): boolean {
   return blockChecksum(partition, lastSeq, records) === checksum;
 }
 

@@ -23,7 +23,7 @@ import { oldestFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
 import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
-import { applicationIds, migrate, migrateForDataFormat, type Migration } from '../schema-migration.js';
+import { applicationIds, migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   isDiskFullError,
@@ -37,7 +37,7 @@ import type { IdempotencyRow } from './idempotency-blocks.js';
 import { migrateIdempotencyRows } from './idempotency-migration.js';
 import { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableReader } from './table-reader.js';
-import { parseSnapshotChunk, toIdempotencyRecord, type SnapshotRecord } from './table-row.js';
+import { parseSnapshotChunk, toIdempotencyRecord, type SnapshotRecord } from './snapshot-record.js';
 import { freePageBytes, enableIncrementalVacuum } from './table-vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
@@ -99,7 +99,7 @@ export class TableFile {
       this.database = source;
       configure(this.database, options.maxPages);
       this.migrations = options.migrations ?? tableMigrations;
-      migrate(this.database, applicationIds.table, this.migrations);
+      migrateSchema(this.database, applicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
       migrateIdempotencyRows(this.database);

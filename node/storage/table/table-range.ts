@@ -4,7 +4,7 @@ import type Database from 'better-sqlite3';
 import { positionAfterKey, keyspaceEnd } from '../../../core/protocol/model/key-range.js';
 import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/messages/range-read.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
-import type { RowColumns } from './table-row.js';
+import type { RowColumns } from './snapshot-record.js';
 
 type MultiPartitionColumns = [partition: number, appliedSeq: number, keys: string];
 type KeyColumns = [hex: string, epoch: number, seq: number, contentType: string];

@@ -4,9 +4,9 @@
  */
 import type Database from 'better-sqlite3';
 import { isCorruptionError, toStorageError } from '../storage-error.js';
-import { isValidBlock } from './idempotency-blocks.js';
+import { isValidIdempotencyBlock } from './idempotency-blocks.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
-import type { RowColumns } from './table-row.js';
+import type { RowColumns } from './snapshot-record.js';
 
 /** A row's ID and partition, the ID that the key index has for it, and its content. */
 type ScrubColumns = [id: number, partition: number | null, idByKey: number | null, ...row: RowColumns];
@@ -128,7 +128,8 @@ export class TableScrub {
     const blocks = this.blockStatement.all(this.lastId, maxBlocks);
     for (const [id, partition, lastSeq, replies, checksum] of blocks) {
       this.lastId = id;
-      if (partition !== null && !isValidBlock(partition, lastSeq, replies, checksum)) corrupt.add(partition);
+      if (partition !== null && !isValidIdempotencyBlock(partition, lastSeq, replies, checksum))
+        corrupt.add(partition);
     }
     if (blocks.length < maxBlocks) {
       this.rounds += 1;

@@ -23,7 +23,7 @@ import Database from 'better-sqlite3';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { syncPath } from '../../../platform/file-sync.js';
 import { isCorruptionError, isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
-import { checkpoint } from '../wal.js';
+import { runWalCheckpoint } from '../wal.js';
 
 /**
  * Fraction of the table file that must be free space for shrinking to start, and at which shrinking stops.
@@ -160,7 +160,7 @@ export class TableVacuum {
 
   /** Checkpoints the WAL, which is what actually truncates the file. */
   private checkpoint(): void {
-    const result = checkpoint(this.database, 'PASSIVE');
+    const result = runWalCheckpoint(this.database, 'PASSIVE');
     this.isCheckpointed = result?.log === result?.checkpointed;
   }
 }

@@ -11,7 +11,7 @@ import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.
 import { unpackEntryGroups } from '../entry-batch.js';
 import { StorageStats } from '../storage-stats.js';
 import { FileLockedError } from '../storage-error.js';
-import { failureMessage } from '../storage-thread.js';
+import { toThreadFailure } from '../storage-thread.js';
 import type { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableFile } from './table-file.js';
 import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-messages.js';
@@ -76,7 +76,7 @@ class TableWriter {
       run();
     } catch (error) {
       this.end();
-      this.port.postMessage(failureMessage(error));
+      this.port.postMessage(toThreadFailure(error));
     }
   }
 
@@ -249,5 +249,5 @@ class TableWriter {
 try {
   if (parentPort !== null) new TableWriter(parentPort, workerData as TableWriterData);
 } catch (error) {
-  parentPort?.postMessage(failureMessage(error));
+  parentPort?.postMessage(toThreadFailure(error));
 }

@@ -29,7 +29,7 @@ import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { parseKvorumCluster } from '../objects/cluster-spec.js';
 import { patchStatus } from '../object-requests.js';
-import { sameStatus } from '../plans/plan-status.js';
+import { isSameStatus } from '../plans/plan-status.js';
 import {
   buildAccessStatus,
   parseAccessStatus,
@@ -45,7 +45,7 @@ import {
   type ParsedAccessObjects,
 } from './compile-policy.js';
 import { IssuerKeyFetcher, type IssuerKeyFetcherOptions } from './issuer-keys.js';
-import { errorFields } from '../reconcile-loop.js';
+import { reconcileErrorFields } from '../reconcile-loop.js';
 import { asObject } from '../objects/untrusted-fields.js';
 
 export interface AccessReconcilerOptions extends ClusterContext {
@@ -120,7 +120,10 @@ export class AccessReconciler {
     try {
       isDone = await this.publishPolicy();
     } catch (error) {
-      this.options.warn('reconciliation failed', { resources: 'kvorumaccesses', ...errorFields(error) });
+      this.options.warn('reconciliation failed', {
+        resources: 'kvorumaccesses',
+        ...reconcileErrorFields(error),
+      });
       // Retry at the idle interval.
       isDone = true;
     } finally {
@@ -234,7 +237,7 @@ export class AccessReconciler {
     const access = { mode, version, hash, enforcedBy: text, message };
     const { issuers: _issuers, ...before } = statusOf(cluster);
     // Propagation is not reported while authentication is disabled.
-    if (mode === 'disabled' || sameStatus(access, before)) return true;
+    if (mode === 'disabled' || isSameStatus(access, before)) return true;
     // The issuers are missing if the version was chosen while status writes were suspended.
     return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });
   }
@@ -252,7 +255,7 @@ export class AccessReconciler {
       const enforced = countEnforcingWorkers(host.reportedPolicies(), this.versions.of(object, version));
       const problem = rejected.get(nameOf(object)) ?? '';
       const status = buildAccessStatus(object, { mode, problem, enforced, wallMs: timers.wall() });
-      if (sameStatus(status, asObject(object).status)) continue;
+      if (isSameStatus(status, asObject(object).status)) continue;
       if (!this.isStillActive()) return false;
       const response = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
       isDone = this.isWritten(response, 'kvorumaccesses', nameOf(object)) && isDone;

@@ -43,7 +43,7 @@ export function nodePath(name: string): string {
 }
 
 /** Returns the path of a PersistentVolume. */
-export function volumePath(name: string): string {
+export function persistentVolumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
 }
 

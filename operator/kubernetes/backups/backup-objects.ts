@@ -12,7 +12,7 @@ import {
   scheduleStatus,
 } from '../schemas/backup.js';
 import { parseFields } from '../schemas/parse-fields.js';
-import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { parseTime } from '../../timestamps.js';
 
 /** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
@@ -52,7 +52,7 @@ export const scheduleLabel = 'kvorum.dev/schedule';
 const [partialBackupSpec, partialScheduleSpec] = [backupSpec.partial(), scheduleSpec.partial()];
 
 export function parseBackup(object: ApiObject): KvorumBackup {
-  const { spec, status } = withCurrentNames('kvorumbackups', object);
+  const { spec, status } = withCurrentFieldNames('kvorumbackups', object);
   const { fields } = parseFields(partialBackupSpec, spec);
   const { cluster, timeout = defaultBackupTimeout, retainUntil } = fields;
   return {
@@ -66,7 +66,7 @@ export function parseBackup(object: ApiObject): KvorumBackup {
 }
 
 export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
-  const { spec, status } = withCurrentNames('kvorumbackupschedules', object);
+  const { spec, status } = withCurrentFieldNames('kvorumbackupschedules', object);
   const { fields, isInvalid } = parseFields(partialScheduleSpec, spec);
   const { cluster, schedule = '', timeZone = null, timeout = defaultBackupTimeout, testRestore } = fields;
   const retention = { ...emptyRetentionCounts, ...fields.retention };

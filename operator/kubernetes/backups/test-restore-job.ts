@@ -33,7 +33,7 @@ const reportSchema = z.object({
 export type TestRestoreReport = z.infer<typeof reportSchema>;
 
 /** Name of the Job annotation that stores the ID of the backup under test ({@link TestedBackup.backup}). */
-export const backupAnnotation = 'kvorum.dev/backup';
+export const testedBackupAnnotation = 'kvorum.dev/backup';
 
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
@@ -76,7 +76,7 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { name, labels, annotations: { [backupAnnotation]: backup } },
+    metadata: { name, labels, annotations: { [testedBackupAnnotation]: backup } },
     spec: {
       backoffLimit,
       activeDeadlineSeconds: deadlineSeconds,

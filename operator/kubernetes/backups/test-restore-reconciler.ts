@@ -12,7 +12,7 @@ import { patchStatus, getObject, saveObject } from '../object-requests.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 import {
-  backupAnnotation,
+  testedBackupAnnotation,
   isJobFinished,
   findTestRestoreReport,
   testRestoreJob,
@@ -122,7 +122,7 @@ export class TestRestoreReconciler {
     const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
     if (found.type !== 'done') return;
     const report = findTestRestoreReport(itemsOf(found.body as ApiList)) ?? missingReport;
-    const id = report.backup === '' ? job.metadata?.annotations?.[backupAnnotation] : report.backup;
+    const id = report.backup === '' ? job.metadata?.annotations?.[testedBackupAnnotation] : report.backup;
     const backup = backups.find(({ status }) => id !== undefined && status.id === id);
     const isSuccess = report.reason === '';
     const wallMs = timers.wall();

@@ -24,7 +24,7 @@ import {
   type ClusterStatusFields,
 } from '../schemas/cluster.js';
 import { parseFields, type ParsedFields } from '../schemas/parse-fields.js';
-import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
 import { objectNames, commonLabels } from './object-names.js';
 import { toRestoreSource } from './restore-source.js';
@@ -65,7 +65,7 @@ export function parseKvorumCluster(
   defaultImage: string | null,
   { deploymentId = '' } = {},
 ): KvorumCluster {
-  const { spec: given, status } = withCurrentNames('kvorumclusters', object);
+  const { spec: given, status } = withCurrentFieldNames('kvorumclusters', object);
   const parsed = parseFields(clusterSpec, given);
   const spec = resolveSpec(parsed, defaultImage, nameOf(object));
   return {

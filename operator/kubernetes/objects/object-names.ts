@@ -12,7 +12,7 @@ export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } a
  * Maximum value of `spec.workers`. Worker counts that are read from other Kubernetes objects are capped at
  * this value too.
  */
-export const workersMax = 1_000;
+export const maxWorkerCount = 1_000;
 /** Name of the workers' data volume and of its claim template. */
 export const dataVolume = 'data';
 /** The field of the cluster key Secret that contains the keys. */
@@ -61,7 +61,7 @@ export function workerName(names: ObjectNames, ordinal: number): string {
 export function ordinalOf(names: ObjectNames, pod: string): number | null {
   if (!pod.startsWith(`${names.workers}-`)) return null;
   const text = pod.slice(names.workers.length + 1);
-  return /^(0|[1-9]\d*)$/.test(text) && Number(text) < workersMax ? Number(text) : null;
+  return /^(0|[1-9]\d*)$/.test(text) && Number(text) < maxWorkerCount ? Number(text) : null;
 }
 
 /** Returns the name of a worker's PVC. */

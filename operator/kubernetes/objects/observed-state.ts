@@ -20,7 +20,7 @@ import {
   type VolumeClaim,
 } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { objectNames, ordinalOf, workerName, workersMax, type ObjectNames } from './object-names.js';
+import { objectNames, ordinalOf, workerName, maxWorkerCount, type ObjectNames } from './object-names.js';
 
 export interface ObservedController {
   status: ClusterStatus;
@@ -126,7 +126,7 @@ export interface ObservedCluster {
 export function observeCluster(observation: ObservedState): ObservedCluster {
   const { cluster, statefulSet, pods, controller } = observation;
   const names = objectNames(cluster.name);
-  const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, workersMax);
+  const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, maxWorkerCount);
   const holders = replicaHostOrdinals(names, controller?.ring ?? null);
   const status = statefulSet?.status;
   const generation = statefulSet?.metadata?.generation ?? 0;

@@ -6,7 +6,7 @@
 import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
-import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { toTargetSpec } from './backup-volume.js';
 import { objectNames } from './object-names.js';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
@@ -46,8 +46,8 @@ export function toRestoreSource(spec: ClusterSpecFields, cluster: string): Resto
  * Returns the validation errors in `spec.restore`. They only block the creation of a cluster: the field has
  * no effect afterwards, so it must not block an existing cluster.
  */
-export function validateForCreation(object: ApiObject): string[] {
-  const { restore } = withCurrentNames('kvorumclusters', object).spec;
+export function validateRestoreField(object: ApiObject): string[] {
+  const { restore } = withCurrentFieldNames('kvorumclusters', object).spec;
   return isJsonObject(restore) && !isJsonObject(restore.source)
     ? ['restore.source must be set; to start an empty cluster, remove restore']
     : [];

@@ -13,7 +13,7 @@
  * marker, the copy therefore adds fields only if `status.schema.pruned` confirms that some were lost.
  */
 import { uidOf, type ApiObject } from '../api/api-objects.js';
-import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
 import { asObject, limitDepth, type Fields } from './untrusted-fields.js';
 
@@ -124,7 +124,7 @@ export function effectiveSpec(record: SavedClusterSpec, object: ApiObject): Fiel
  * user's switch between the two names would look as if an outdated CRD had removed the field.
  */
 function specOf(object: ApiObject): Fields {
-  return withCurrentNames('kvorumclusters', object).spec;
+  return withCurrentFieldNames('kvorumclusters', object).spec;
 }
 
 /**

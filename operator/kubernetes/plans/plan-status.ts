@@ -63,7 +63,7 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
 }
 
 /** Whether two statuses are equal, ignoring the order of their fields. */
-export function sameStatus(status: object, before: unknown): boolean {
+export function isSameStatus(status: object, before: unknown): boolean {
   return canonical(status) === canonical(before);
 }
 

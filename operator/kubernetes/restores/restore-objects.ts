@@ -16,7 +16,7 @@ import {
 import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
 import { parseFields, type StatusUpdate } from '../schemas/parse-fields.js';
-import { withCurrentNames } from '../schemas/renamed-fields.js';
+import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { formatTime } from '../../timestamps.js';
 
 export type RestoreStatus = z.infer<typeof restoreStatus>;
@@ -36,7 +36,7 @@ export interface KvorumRestore extends RequestMetadata, Omit<KeyRestoreRequest, 
 const partialSpec = restoreSpec.partial();
 
 export function parseRestore(object: ApiObject): KvorumRestore {
-  const { spec, status } = withCurrentNames('kvorumrestores', object);
+  const { spec, status } = withCurrentFieldNames('kvorumrestores', object);
   const { fields, problems } = parseFields(partialSpec, spec);
   const { cluster, sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
 

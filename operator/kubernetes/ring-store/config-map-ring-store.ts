@@ -4,7 +4,7 @@
  */
 import type { RingMetadata } from '../../../core/ring/ring-metadata.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
-import type { RingLoadOutcome, Revision, RingStore, RingUpdateOutcome } from '../../ports.js';
+import type { RingLoadOutcome, RingRevision, RingStore, RingUpdateOutcome } from '../../ports.js';
 import type { ConfigMap, OwnerReference } from '../api/api-objects.js';
 import {
   describeApiFailure,
@@ -41,7 +41,7 @@ export class ConfigMapRingStore implements RingStore {
   }
 
   swap(
-    expected: Revision | null,
+    expected: RingRevision | null,
     record: RingRecord,
     notes: RingMetadata,
     done: (result: RingUpdateOutcome) => void,
@@ -90,7 +90,7 @@ export class ConfigMapRingStore implements RingStore {
    * Takes ownership of a previous installation's ConfigMap, so that it is not garbage-collected with its old
    * owner.
    */
-  private async adopt(ring: DecodedRing, revision: Revision): Promise<RingLoadOutcome> {
+  private async adopt(ring: DecodedRing, revision: RingRevision): Promise<RingLoadOutcome> {
     const response = await this.write(revision, ring);
     const outcome = this.outcome(response);
     if (outcome.status === 'swapped') return { status: 'loaded', ...ring, revision: outcome.revision };
@@ -98,7 +98,7 @@ export class ConfigMapRingStore implements RingStore {
     return { status: 'failed', reason: `ConfigMap ${this.options.name} cannot be adopted: ${reason}` };
   }
 
-  private write(expected: Revision | null, ring: DecodedRing): Promise<ApiResponse> {
+  private write(expected: RingRevision | null, ring: DecodedRing): Promise<ApiResponse> {
     const { namespace, name, labels, annotations = {}, owner, timeoutMs } = this.options;
     const resourceVersion = expected ?? undefined;
     const metadata = { name, namespace, labels, annotations, ownerReferences: [owner], resourceVersion };

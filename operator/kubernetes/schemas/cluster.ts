@@ -4,7 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { readModes } from '../../../core/replication/primary/read-lease.js';
 import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
-import { workersMax } from '../objects/object-names.js';
+import { maxWorkerCount } from '../objects/object-names.js';
 import { clusterBackup, clusterRestore } from './cluster-backup.js';
 import { celRules, conditions, count, objectNameSchema, observedGeneration } from './fields.js';
 
@@ -158,7 +158,7 @@ export const clusterSpec = z
     workers: z
       .int32()
       .min(1)
-      .max(workersMax)
+      .max(maxWorkerCount)
       .default(4)
       .describe('Number of workers. When scaling down, workers are drained before they are removed.'),
     replicationFactor: z

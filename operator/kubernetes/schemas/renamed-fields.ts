@@ -86,7 +86,7 @@ export const renamedFields: Partial<Record<string, Rename[]>> = {
  * Returns the spec and status of an object with all previous names replaced. If both names of a field are
  * set, the current one takes precedence.
  */
-export function withCurrentNames(resource: string, object: unknown): { spec: Fields; status: Fields } {
+export function withCurrentFieldNames(resource: string, object: unknown): { spec: Fields; status: Fields } {
   const { spec, status } = asObject(object);
   const result = { spec: asObject(limitDepth(spec)), status: asObject(limitDepth(status)) };
   for (const { path, previous, values = {} } of renamedFields[resource] ?? []) {
@@ -104,7 +104,7 @@ export function withCurrentNames(resource: string, object: unknown): { spec: Fie
  * Returns a status that has each renamed field under both names, so that progress survives a rollback of the
  * operator or of the CRD.
  */
-export function withPreviousNames(resource: string, status: object): object {
+export function withPreviousFieldNames(resource: string, status: object): object {
   const result: Fields = { ...status };
   for (const { path, previous } of renamedFields[resource] ?? []) {
     const [part, name = ''] = path.split('.');

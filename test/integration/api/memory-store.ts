@@ -14,7 +14,7 @@ import type {
 } from '../../../core/protocol/model/operation.js';
 import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/entry.js';
 import { parseExpiryRecord } from '../../../core/protocol/model/expiry.js';
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
+import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
 import { claimKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
 import { packChanges } from '../../../core/protocol/wire/entry-changes.js';

@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { Permissions, accessVerbs, type AccessVerb } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
 import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history.js';
+import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import { requiredPermissions } from '../../../node/rest/auth/required-permissions.js';
 import type { ApiRequest } from '../../../node/rest/request-types.js';

@@ -18,7 +18,7 @@ import { LeaseElection } from '../../../operator/kubernetes/election/lease-elect
 import { ListWatch } from '../../../operator/kubernetes/api/list-watch.js';
 import { collectionPath, objectPath } from '../../../operator/kubernetes/api/resource-paths.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
-import type { RingLoadOutcome, Revision, RingUpdateOutcome } from '../../../operator/ports.js';
+import type { RingLoadOutcome, RingRevision, RingUpdateOutcome } from '../../../operator/ports.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import { targets, type Target } from './api-targets.js';
@@ -248,7 +248,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     });
     const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };
     const load = () => new Promise<RingLoadOutcome>((resolve) => store.load(resolve));
-    const swap = (expected: Revision | null, version: number) =>
+    const swap = (expected: RingRevision | null, version: number) =>
       new Promise<RingUpdateOutcome>((resolve) =>
         store.swap(expected, buildRing(version, 1, 'a'), notes, resolve),
       );

@@ -8,9 +8,9 @@ import { TcpWorkerConnections } from '../../../operator/network/tcp-worker-conne
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { accept } from '../../../platform/stream/transport.js';
+import { acceptPeer } from '../../../platform/stream/transport.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
-import { streamSettings } from '../../../platform/stream/framed-stream.js';
+import { createStreamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import {
   closeAll,
@@ -43,7 +43,7 @@ describe('connections between the controller and workers', () => {
         pid: 1,
       },
       keys: testKeys,
-      settings: streamSettings(
+      settings: createStreamSettings(
         { maxPeerQueueBytes: 1_000_000, peerIdleTimeoutMs: 1_500 },
         new SystemClock(),
         new EndOfTickScheduler(),
@@ -112,7 +112,7 @@ describe('connections between the controller and workers', () => {
     const server = createServer((socket) => {
       seen.taken += 1;
       const respond = (secured: Socket) => setTimeout(() => secured.write(response), answerMs);
-      accept(socket, testKeys, 5_000, respond, () => socket.destroy());
+      acceptPeer(socket, testKeys, 5_000, respond, () => socket.destroy());
     });
     await new Promise<void>((resolve) => server.listen(0, host, resolve));
     closeLater(() => server.close());

@@ -15,7 +15,7 @@ import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { dial as dialWithKey } from '../../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
-import { streamSettings } from '../../../platform/stream/framed-stream.js';
+import { createStreamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
 import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
@@ -98,7 +98,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
       pid: 4_321,
     },
     keys: settings.keys ?? testKeys,
-    settings: streamSettings(
+    settings: createStreamSettings(
       {
         maxPeerQueueBytes: settings.queueBytesMax ?? defaultLimits.maxPeerQueueBytes,
         peerIdleTimeoutMs: settings.silentMs ?? 1_500,

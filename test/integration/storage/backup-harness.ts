@@ -9,7 +9,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { BackupReport, BackupReportOf } from '../../../core/backup/backup-message.js';
 import type { BackupFile, Manifest } from '../../../core/backup/manifest.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { HistoryReadOutcome, HistoryRead } from '../../../core/protocol/messages/history.js';
+import type { LogRangeOutcome, LogRangeRead } from '../../../core/protocol/messages/history-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterCommand } from '../../../node/backup/snapshot/backup-ipc.js';
 import { BackupWriter } from '../../../node/backup/snapshot/backup-writer.js';
@@ -83,8 +83,8 @@ export class BackupHarness implements BackupReplicas {
 
   readHistory(
     partition: number,
-    { fromSeq, bytesMax }: HistoryRead,
-    done: (outcome: HistoryReadOutcome) => void,
+    { fromSeq, bytesMax }: LogRangeRead,
+    done: (outcome: LogRangeOutcome) => void,
   ): void {
     const log = this.logs.get(partition) ?? [];
     const baseSeq = this.trimmed.get(partition) ?? 0;

@@ -11,7 +11,7 @@ import { inheritedClusterKeys, PvcTarget } from '../../../backup/targets/pvc-tar
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import { putAndVerify, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
-import { credentialsVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { backupCredentialsVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import { listenOn } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
@@ -171,7 +171,7 @@ describe('S3 as the backup target', () => {
 
   it('picks up rotated credentials and reuses the connection', async () => {
     const bucket = await S3Server.start();
-    process.env[credentialsVariable] = directory;
+    process.env[backupCredentialsVariable] = directory;
     writeFileSync(path.join(directory, 'AWS_ACCESS_KEY_ID'), 'test-key\n');
     const place = { bucket: 'acme', prefix: '', region: '', endpoint: bucket.endpoint };
     const target = await openTarget({ s3: place });
@@ -183,6 +183,6 @@ describe('S3 as the backup target', () => {
     await target.put('a', Buffer.from('x'));
     expect(await bucket.connections()).toBe(1);
     bucket.close();
-    Reflect.deleteProperty(process.env, credentialsVariable);
+    Reflect.deleteProperty(process.env, backupCredentialsVariable);
   });
 });

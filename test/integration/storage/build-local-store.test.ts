@@ -15,7 +15,7 @@ import {
 import {
   buildLocalStore,
   type RestoredPartition,
-  type LocalStorePlan,
+  type RestoredStorePlan,
 } from '../../../node/backup/restore/build-local-store.js';
 import { RestoreStagingDirectory } from '../../../node/backup/restore/staging-directory.js';
 import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
@@ -61,7 +61,7 @@ describe('local store built from a backup', () => {
   afterEach(() => removeTempDirectory(directory));
 
   const order = { folder: 'x', epoch, partitions: [2, 5] };
-  const begin = (): LocalStorePlan => {
+  const begin = (): RestoredStorePlan => {
     const restored = new RestoreStagingDirectory(directory);
     const found = { folder: 'x', partitionCount: 8, highestEpoch: 3, instantMs: 0, endedAtMs: 0 };
     restored.begin({ wanted: '{}', order, found });

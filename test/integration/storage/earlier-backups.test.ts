@@ -6,7 +6,7 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
 import { openPointInTime } from '../../support/backup-listing.js';
 import {
   fixturesOf,

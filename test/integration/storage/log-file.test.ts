@@ -6,7 +6,7 @@ import { entryContent } from '../../../core/protocol/wire/entry.js';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
-import { applicationIds, migrate } from '../../../node/storage/schema-migration.js';
+import { applicationIds, migrateSchema } from '../../../node/storage/schema-migration.js';
 import { append, bytesOf, entries, entry, promise, corruptEntry, sync } from './entries.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1' };
@@ -254,7 +254,7 @@ describe('LogFile', () => {
 
   it('preserves the recorded boot counts of peers when migrating from an older schema', () => {
     const database = new Database(':memory:');
-    migrate(database, applicationIds.log, logMigrations.slice(0, 1));
+    migrateSchema(database, applicationIds.log, logMigrations.slice(0, 1));
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
     const sum = checksumOfFields([run.id, run.storeId, run.bootCount, run.runId]);
     database.exec(`INSERT INTO peer_runs VALUES ('w2', 'b', 3, 'r', ${sum})`);

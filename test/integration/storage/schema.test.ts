@@ -6,7 +6,7 @@ import { LogFile } from '../../../node/storage/log/log-file.js';
 import { currentEntriesView, logMigrations } from '../../../node/storage/log/log-schema.js';
 import {
   applicationIds,
-  migrate,
+  migrateSchema,
   migrateForDataFormat,
   refreshView,
 } from '../../../node/storage/schema-migration.js';
@@ -32,7 +32,7 @@ describe.each([
 
   it('the database schema matches the checked-in reference schema', () => {
     const database = new Database(':memory:');
-    migrate(database, applicationId, migrations);
+    migrateSchema(database, applicationId, migrations);
     migrateForDataFormat(latestFormat(), database, migrations);
     for (const view of views) refreshView(database, view);
     const golden = new URL(`../../../../test/integration/storage/golden/${name}-schema.sql`, import.meta.url);
@@ -44,25 +44,25 @@ describe.each([
   it('the schema migrations are numbered consecutively, and running them again changes nothing', () => {
     expect(migrations.map(({ number }) => number)).toEqual(migrations.map((_, index) => first + index));
     const database = new Database(':memory:');
-    migrate(database, applicationId, migrations);
+    migrateSchema(database, applicationId, migrations);
     const before = schemaOf(database);
-    migrate(database, applicationId, migrations);
+    migrateSchema(database, applicationId, migrations);
     expect(schemaOf(database)).toBe(before);
   });
 
   it('a schema migration upgrades an older database file and rejects a newer one', () => {
     const database = new Database(':memory:');
-    migrate(database, applicationId, migrations);
+    migrateSchema(database, applicationId, migrations);
     const next = { number: last + 1, sql: 'CREATE TABLE added (id INTEGER PRIMARY KEY)' };
-    migrate(database, applicationId, [...migrations, next]);
+    migrateSchema(database, applicationId, [...migrations, next]);
     expect(schemaOf(database)).toContain('CREATE TABLE added');
-    expect(() => migrate(database, applicationId, migrations)).toThrow('supports at most');
+    expect(() => migrateSchema(database, applicationId, migrations)).toThrow('supports at most');
   });
 
   it('a schema migration rejects a database file of another application', () => {
     const database = new Database(':memory:');
     database.pragma('user_version = 1');
-    expect(() => migrate(database, applicationId, migrations)).toThrow(
+    expect(() => migrateSchema(database, applicationId, migrations)).toThrow(
       'not a Kvorum file of the expected type',
     );
   });
@@ -70,7 +70,7 @@ describe.each([
   it('a failed schema migration leaves the database unchanged', () => {
     const database = new Database(':memory:');
     const broken = { number: last + 1, sql: 'CREATE TABLE half (id INTEGER); nonsense' };
-    expect(() => migrate(database, applicationId, [...migrations, broken])).toThrow('syntax');
+    expect(() => migrateSchema(database, applicationId, [...migrations, broken])).toThrow('syntax');
     expect(schemaOf(database)).toBe(';\n');
     expect(database.pragma('user_version', { simple: true })).toBe(0);
   });

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import {
   diagnoseKey,
   isClusterAvailable,
-  isWritable,
+  isKeyWritable,
   diagnoseStatus,
   type ExplainResponse,
   type StatusResponse,
@@ -84,10 +84,10 @@ describe('the diagnosis printed by `kvorum explain`', () => {
   it('reports whether a key is writable and which voters are unreachable', () => {
     expect(diagnoseKey(explained(true, true, true, true))).toEqual([]);
     const one = explained(false, true, false, true);
-    expect(isWritable(one)).toBe(true);
+    expect(isKeyWritable(one)).toBe(true);
     expect(diagnoseKey(one)).toMatchObject([{ waitingFor: 'worker-2 to return or to be replaced' }]);
     const two = explained(false, true, false, false);
-    expect(isWritable(two)).toBe(false);
+    expect(isKeyWritable(two)).toBe(false);
     expect(diagnoseKey(two)).toMatchObject([{ problem: expect.stringContaining('the key is unavailable') }]);
     expect(diagnoseKey(explained(false, true, true))).toMatchObject([{ nextStep: 'kvorum status' }]);
   });

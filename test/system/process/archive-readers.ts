@@ -3,7 +3,7 @@ import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
 import { KeySource } from '../../../backup/read/key-source.js';
 import { createTempDirectory } from '../../integration/storage/temp-directory.js';

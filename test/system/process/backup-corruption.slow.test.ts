@@ -16,11 +16,11 @@ import { defaultLimits } from '../../../core/limits.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { copyRecoveryPoint } from '../../../backup/read/copy-recovery-point.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
 import type { VerifyOptions } from '../../../backup/verify/verify-target.js';
 import type { Clock } from '../../../node/ports.js';
 import { LocalStoreRestorer } from '../../../node/backup/restore/store-restorer.js';
-import { decryptStream, encryptTo } from '../../../platform/age-encryption.js';
+import { decryptStream, ageEncrypt } from '../../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
 import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';
 import { eventually } from './cluster.js';
@@ -55,7 +55,7 @@ async function foreignFile(archive: RecordedArchive, kind: FileKind): Promise<Ui
   const { name } = other.files[kind];
   const content = fs.readFileSync(path.join(other.folder, name));
   if (name.endsWith('.json')) return content;
-  if (name.endsWith('.gz')) return encryptTo([testKeyPair.recipient], content);
+  if (name.endsWith('.gz')) return ageEncrypt([testKeyPair.recipient], content);
   return buffer(decryptStream([testKeyPair.identity], Readable.from([content])));
 }
 

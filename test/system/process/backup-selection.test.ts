@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { StoredBackup } from '../../../core/backup/choose-backup.js';
+import type { StoredBackup } from '../../../core/backup/select-recovery-point.js';
 import { encodeRestorePoint } from '../../../core/backup/restore-point.js';
 import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
 import { formatBackupId, restorePointFileName } from '../../../core/backup/target-layout.js';

@@ -16,7 +16,7 @@ import { OperatorStats } from '../../../operator/metrics/operator-stats.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { streamSettings } from '../../../platform/stream/framed-stream.js';
+import { createStreamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
@@ -95,7 +95,7 @@ export class ClusterWithApi {
           {
             self: { role: 'controller', ...self, runId },
             keys: testKeys,
-            settings: streamSettings(limits, timers, new EndOfTickScheduler()),
+            settings: createStreamSettings(limits, timers, new EndOfTickScheduler()),
             connectTimeoutMs: limits.peerConnectTimeoutMs,
             helloTimeoutMs: limits.peerIdleTimeoutMs,
             logger,

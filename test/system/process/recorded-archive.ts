@@ -9,7 +9,7 @@ import { listBackups, openPointInTime } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints } from '../../../backup/read/restore-points.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import type { RecoveryTarget } from '../../../core/backup/choose-backup.js';
+import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
 import { eventually, ProcessCluster } from './cluster.js';
 
 export const fileKinds = [

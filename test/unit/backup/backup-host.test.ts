@@ -5,7 +5,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { BackupCommandOf, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { BackupSupervisor } from '../../../node/backup/snapshot/backup-host.js';
+import { BackupSupervisor } from '../../../node/backup/snapshot/backup-supervisor.js';
 import type { BackupWriterReport, BackupWriterCommand } from '../../../node/backup/snapshot/backup-ipc.js';
 import { createLogger } from '../../../platform/logger.js';
 

@@ -4,7 +4,7 @@ import {
   selectTimelineScope,
   type StoredBackup,
   type RecoveryTarget,
-} from '../../../core/backup/choose-backup.js';
+} from '../../../core/backup/select-recovery-point.js';
 import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { groupByTimeline } from '../../../core/backup/timelines.js';

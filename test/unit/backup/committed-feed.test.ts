@@ -1,6 +1,6 @@
 /** Tests how `CommittedFeed` sends committed entries to an archiver process under continuous writes. */
 import { expect, it } from '@jest/globals';
-import type { HistoryReadOutcome, HistoryRead } from '../../../core/protocol/messages/history.js';
+import type { LogRangeOutcome, LogRangeRead } from '../../../core/protocol/messages/history-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { CommittedFeed } from '../../../node/backup/committed-feed.js';
 import { unpackEntryGroups } from '../../../node/storage/entry-batch.js';
@@ -24,8 +24,8 @@ class BusyLogs {
 
   readHistory(
     partition: number,
-    { fromSeq, bytesMax }: HistoryRead,
-    done: (outcome: HistoryReadOutcome) => void,
+    { fromSeq, bytesMax }: LogRangeRead,
+    done: (outcome: LogRangeOutcome) => void,
   ): void {
     this.reads += 1;
     const lastSeq = this.lengths[partition] ?? 0;

@@ -2,7 +2,7 @@
 import { afterEach, expect, it } from '@jest/globals';
 import type { KeyRestoreReport, KeyRestoreTask } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-host.js';
+import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-supervisor.js';
 import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
 import type { KeyReaderTask } from '../../../backup/read/key-source.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import type { LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { LogArchiveSupervisor } from '../../../node/backup/log/log-archive-host.js';
+import { LogArchiveSupervisor } from '../../../node/backup/log/log-archive-supervisor.js';
 import type { LogArchiverReport, LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';
 import { createLogger } from '../../../platform/logger.js';
 

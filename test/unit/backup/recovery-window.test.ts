@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import type { StoredBackup } from '../../../core/backup/choose-backup.js';
+import type { StoredBackup } from '../../../core/backup/select-recovery-point.js';
 import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import {

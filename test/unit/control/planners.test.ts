@@ -1,7 +1,7 @@
 /** Table-driven tests of the failover, replacement and handover planners. */
 import { describe, expect, it } from '@jest/globals';
 import { planFailovers } from '../../../core/control/planning/plan-failover.js';
-import { planHandovers } from '../../../core/control/planning/plan-rebalance.js';
+import { planHandovers } from '../../../core/control/planning/plan-handover.js';
 import { planReplacements } from '../../../core/control/planning/plan-replacement.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';

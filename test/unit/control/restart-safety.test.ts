@@ -2,7 +2,7 @@
  * Tests whether a worker is reported as safe to restart, based on one partition with voters `a`, `b` and `c`.
  */
 import { describe, expect, it } from '@jest/globals';
-import { restartSafety, type RestartSafety } from '../../../core/control/status/restart-safety.js';
+import { assessRestartSafety, type RestartSafety } from '../../../core/control/status/restart-safety.js';
 import { formatRestartSafety } from '../../../core/status-snapshot/restart-safety-message.js';
 import { settledCluster } from './expectations.js';
 import { PlannerFixture } from './planner-fixture.js';
@@ -13,7 +13,7 @@ function safetyOf(change?: (fixture: PlannerFixture) => void): RestartSafety[] {
   const view = new PlannerFixture(change).view();
   const { now, record, workers } = view;
   const rest = { isAbsent: false, life: '', branch: 0, halted: '', waitingFor: '', loss: null, batches: [] };
-  return restartSafety({ now, topology: shape, record, view, workers, ...rest });
+  return assessRestartSafety({ now, topology: shape, record, view, workers, ...rest });
 }
 
 const lagging = (...ids: string[]) => {
@@ -58,7 +58,7 @@ describe('the check of which workers are safe to restart', () => {
     const cluster = settledCluster({ workers: 2, replicationFactor: 2 });
     const view = cluster.controllers.get('c1')?.controllerView();
     if (view === undefined) throw new Error('no controller');
-    expect(restartSafety(view)).toMatchObject(
+    expect(assessRestartSafety(view)).toMatchObject(
       ['w0', 'w1'].map((id) => ({
         ...{ id, safe: false, withoutQuorum: 16 },
         reason: '16 partitions would lose quorum: the replication factor is too low',
@@ -71,7 +71,7 @@ it('restarting a worker that is reported as safe to restart leaves every partiti
   const cluster = settledCluster({ workers: 4 });
   const controller = cluster.controllers.get('c1');
   if (controller === undefined) throw new Error('no controller');
-  const areSafe = () => restartSafety(controller.controllerView()).every(({ safe }) => safe);
+  const areSafe = () => assessRestartSafety(controller.controllerView()).every(({ safe }) => safe);
   for (const [id, worker] of cluster.workers) {
     expect([id, cluster.runUntil(areSafe, 120_000) >= 0]).toEqual([id, true]);
     worker.kill();

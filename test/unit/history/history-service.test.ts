@@ -3,7 +3,11 @@ import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
-import type { HistoryQuery, HistoryResult, HistoryRead } from '../../../core/protocol/messages/history.js';
+import type {
+  HistoryQuery,
+  HistoryResult,
+  LogRangeRead,
+} from '../../../core/protocol/messages/history-message.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
@@ -22,7 +26,7 @@ function entryOf(seq: number, key: string, value: string): Entry {
 /** Three voters that share one log, each compacted up to its own position. `a` is the primary. */
 class Voters {
   now = 0;
-  readonly reads: HistoryRead[] = [];
+  readonly reads: LogRangeRead[] = [];
   readonly away = new Set<WorkerId>();
   private readonly rpc = new Map<WorkerId, PeerRpc>();
   private readonly histories = new Map<WorkerId, HistoryService>();
@@ -53,7 +57,7 @@ class Voters {
             ? { type: 'found', entries: [], through: { epoch: 1, seq: lastSeq } }
             : { type: 'notApplied', reason: 'moved', detail: 'not here' },
         ),
-      readHistory: (_partition: number, read: HistoryRead, done: (outcome: object) => void) => {
+      readHistory: (_partition: number, read: LogRangeRead, done: (outcome: object) => void) => {
         this.reads.push(read);
         const baseSeq = this.baseSeqs[id] ?? 0;
         const first = Math.max(read.fromSeq, baseSeq + 1);

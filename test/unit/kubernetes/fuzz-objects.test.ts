@@ -19,7 +19,7 @@ import {
   updateSavedSpec,
 } from '../../../operator/kubernetes/objects/saved-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
-import { planStatus, sameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
+import { planStatus, isSameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import {
   parseRestore,
   parseRestoreProgress,
@@ -49,7 +49,7 @@ it('the operator handles any fuzzed KvorumCluster object without weakening its a
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
     const status = planStatus({ observation, ...plan, rejections: [] });
-    sameStatus(status ?? {}, cluster.status);
+    isSameStatus(status ?? {}, cluster.status);
     JSON.stringify([plan.statefulSet, plan.supportingObjects, certificateRequest(cluster)]);
     JSON.stringify(parseAccessStatus(cluster.status));
     const { auth, tls } = cluster.spec;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
-import { planCluster, planRestore } from '../../../operator/kubernetes/plans/plan-cluster.js';
+import { planCluster, planRestoreAccess } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
@@ -49,7 +49,7 @@ describe('the restore source of a KvorumCluster', () => {
       workers: [{}, {}, {}, {}],
       noRing: true,
     });
-    expect(planRestore(observation)).not.toBeNull();
-    expect(planRestore({ ...observation, controller: null })).toBeNull();
+    expect(planRestoreAccess(observation)).not.toBeNull();
+    expect(planRestoreAccess({ ...observation, controller: null })).toBeNull();
   });
 });

@@ -10,7 +10,10 @@ import {
   updateSavedSpec,
 } from '../../../operator/kubernetes/objects/saved-spec.js';
 import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { withCurrentNames, withPreviousNames } from '../../../operator/kubernetes/schemas/renamed-fields.js';
+import {
+  withCurrentFieldNames,
+  withPreviousFieldNames,
+} from '../../../operator/kubernetes/schemas/renamed-fields.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { pruned } from '../../support/fake-api/fake-pruning.js';
 
@@ -117,7 +120,7 @@ const cases: {
 const definitions = readCrds();
 
 describe.each(cases)('$resource with the names of release 0.2.0', ({ resource, object, parse, parsed }) => {
-  const current = withCurrentNames(resource, object);
+  const current = withCurrentFieldNames(resource, object);
 
   it('the current CRD preserves both the field names of release 0.2.0 and the new field names', () => {
     for (const version of [object, current])
@@ -131,7 +134,7 @@ describe.each(cases)('$resource with the names of release 0.2.0', ({ resource, o
 
   it('the operator writes the status of a custom resource under both the old and the new field names', () => {
     const { status: { phase: _phase, ...previous } = {} } = object as { status?: { phase?: string } };
-    expect(withPreviousNames(resource, current.status)).toEqual({ ...previous, ...current.status });
+    expect(withPreviousFieldNames(resource, current.status)).toEqual({ ...previous, ...current.status });
   });
 });
 

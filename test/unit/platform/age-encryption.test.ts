@@ -9,9 +9,9 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from '@jest/globals';
 import {
   decryptStream,
-  encryptTo,
+  ageEncrypt,
   parseAgeIdentities,
-  isRecipient,
+  isAgePublicKey,
   generateAgeKeyPair,
 } from '../../../platform/age-encryption.js';
 import { itWith } from '../../support/conditional-tests.js';
@@ -40,21 +40,21 @@ describe('a file encrypted with age', () => {
     'round-trips %d bytes',
     async (length) => {
       const content = Buffer.alloc(length, 'some text ');
-      const file = await encryptTo([recipient], content);
+      const file = await ageEncrypt([recipient], content);
       expect((await read(file)).equals(content)).toBe(true);
     },
   );
 
   it('is decrypted regardless of the input chunk size', async () => {
     const content = Buffer.alloc(70_000, 'x');
-    const file = await encryptTo([recipient], content);
+    const file = await ageEncrypt([recipient], content);
     for (const bytes of [7, 199, file.length]) expect(await read(file, identities, bytes)).toEqual(content);
   });
 
   it('can be decrypted by every recipient and by no other key', async () => {
     const others = [await generateAgeKeyPair(), await generateAgeKeyPair()];
     const all = [recipient, ...others.map((other) => other.recipient)];
-    const file = await encryptTo(all, Buffer.from('text'));
+    const file = await ageEncrypt(all, Buffer.from('text'));
     for (const { identity } of others) expect((await read(file, [identity])).toString()).toBe('text');
     const outsider = [(await generateAgeKeyPair()).identity];
     await expect(read(file, outsider)).rejects.toMatchObject({ kind: 'locked' });
@@ -63,7 +63,7 @@ describe('a file encrypted with age', () => {
 
   it('is rejected if it is modified or truncated', async () => {
     const content = Buffer.alloc(2 * pieceBytes, 'text');
-    const file = await encryptTo([recipient], content);
+    const file = await ageEncrypt([recipient], content);
     const places = [0, 5, 30, 60, 100, 170, 200, 230, 250, 300, pieceBytes + 300, file.length - 1];
     for (const at of places) {
       const changed = Buffer.from(file);
@@ -94,7 +94,7 @@ describe('a file encrypted with age', () => {
     writeFileSync(keyFile, `# a comment\n${testKeyPair.identity}\n`);
     const content = Buffer.alloc(3 * pieceBytes + 5, 'some text ');
     const opened = spawnSync('age', ['--decrypt', '-i', keyFile], {
-      input: await encryptTo([recipient], content),
+      input: await ageEncrypt([recipient], content),
     });
     expect(opened.stdout.equals(content)).toBe(true);
     const created = spawnSync('age', ['--encrypt', '-r', testKeyPair.recipient], { input: content });
@@ -120,7 +120,7 @@ describe('an age encryption key', () => {
     `${testKeyPair.recipient.slice(0, -1)}${testKeyPair.recipient.endsWith('q') ? 'p' : 'q'}`,
     'ssh-ed25519 AAAA',
   ])('is rejected as a recipient: %s', (text) => {
-    expect(isRecipient(text)).toBe(false);
+    expect(isAgePublicKey(text)).toBe(false);
   });
 
   it('is not echoed in the error when it is invalid, because it may be a secret', () => {

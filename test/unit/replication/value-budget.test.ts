@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { TransactionMemoryBudget } from '../../../node/replica/value-budget.js';
+import { TransactionMemoryBudget } from '../../../node/replica/transaction-memory-budget.js';
 
 it('partitions share one byte budget for large values, but a stalled partition does not block the others', () => {
   let now = 0;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import {
-  bucketCount,
+  latencyBucketCount,
   latencyBucketIndex,
   LatencyHistory,
   mergeLatencySlots,
@@ -34,7 +34,7 @@ describe('the latency history', () => {
     for (const latency of [0, 0.01, 0.0625, 0.07, 1, 19_999, 1e9]) {
       const bucket = latencyBucketIndex(latency);
       expect(bucket).toBeGreaterThanOrEqual(0);
-      expect(bucket).toBeLessThan(bucketCount);
+      expect(bucket).toBeLessThan(latencyBucketCount);
     }
     expect(latencyBucketIndex(2)).toBeGreaterThan(latencyBucketIndex(1));
   });

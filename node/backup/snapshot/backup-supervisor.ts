@@ -6,7 +6,7 @@ import type { BackupCommand, BackupReport } from '../../../core/backup/backup-me
 import type { Logger } from '../../../platform/logger.js';
 import { BackupSession, type BackupReplicas } from './backup-session.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { createChildProcessStarter, type Child, type StartChild } from '../supervisor.js';
+import { createChildProcessStarter, type BackupChild, type StartChild } from '../supervisor.js';
 
 export interface BackupSupervisorOptions {
   worker: string;
@@ -82,7 +82,11 @@ export class BackupSupervisor {
     return session;
   }
 
-  private createSession(controller: string, run: string, child: Child<BackupWriterCommand>): BackupSession {
+  private createSession(
+    controller: string,
+    run: string,
+    child: BackupChild<BackupWriterCommand>,
+  ): BackupSession {
     const { replicas, report } = this.options;
     return new BackupSession(run, replicas(), child, (message) => report(controller, message));
   }

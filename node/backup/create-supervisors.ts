@@ -2,20 +2,20 @@
 import type { Logger } from '../../platform/logger.js';
 import { restartExitCode, errorLogFields } from '../../platform/process-lifecycle.js';
 import type { WorkerConfiguration } from '../config.js';
-import type { BackupHandlers, Clock, Controllers, KvBackend } from '../ports.js';
+import type { BackupHandlers, Clock, ControllerConnections, KvBackend } from '../ports.js';
 import type { LocalStore } from '../storage/open-local-store.js';
-import { KeyRestoreSupervisor } from './restore/key-restore-host.js';
+import { KeyRestoreSupervisor } from './restore/key-restore-supervisor.js';
 import { LocalStoreRestorer } from './restore/store-restorer.js';
-import { BackupSupervisor } from './snapshot/backup-host.js';
+import { BackupSupervisor } from './snapshot/backup-supervisor.js';
 import type { BackupReplicas } from './snapshot/backup-session.js';
-import { LogArchiveSupervisor } from './log/log-archive-host.js';
+import { LogArchiveSupervisor } from './log/log-archive-supervisor.js';
 
 export interface BackupHandlerOptions {
   /** Worker ID. */
   id: string;
   logger: Logger;
   tablePath: string;
-  controllers: Controllers;
+  controllers: ControllerConnections;
   worker: () => BackupReplicas;
 }
 
@@ -46,7 +46,7 @@ export function createBackupHandlers(options: BackupHandlerOptions): BackupHandl
  */
 export function createKeyRestoreSupervisor(
   { limits, dataDir: workDirectory }: WorkerConfiguration,
-  controllers: Controllers,
+  controllers: ControllerConnections,
   store: () => KvBackend,
 ): KeyRestoreSupervisor {
   return new KeyRestoreSupervisor({

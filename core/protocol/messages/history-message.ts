@@ -16,13 +16,13 @@ import type { NotApplied } from '../model/operation.js';
 import { boolean, list, positionCodec, struct, u32, stringEnum, type Decoded } from '../wire/wire.js';
 
 /** A request for the committed entries from `fromSeq` through `throughSeq`, or through the latest one. */
-export interface HistoryRead {
+export interface LogRangeRead {
   fromSeq: number;
   throughSeq: number;
   bytesMax: number;
 }
 
-export type HistoryReadOutcome =
+export type LogRangeOutcome =
   /**
    * The leading entries that fit in `bytesMax`. This replica can serve the entries after `baseSeq` through
    * `lastSeq`.
