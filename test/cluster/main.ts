@@ -110,7 +110,10 @@ async function main(): Promise<number> {
 
 function missingFor({ name, needs }: Scenario): string[] {
   const missing = needs.filter((fault: Fault) => !canInjectFault(fault)).map((fault) => `KVORUM_${fault}`);
-  if (['upgrade', 'rollback', 'operators-killed'].includes(name) && options['next-image'] === '')
+  if (
+    ['upgrade', 'rollback', 'operators-killed', 'operations-guides'].includes(name) &&
+    options['next-image'] === ''
+  )
     missing.push('KVORUM_NEXT_IMAGE');
   if (name === 'earlier-release' || name === 'crd-downgrade') {
     if (options['earlier-image'] === '') missing.push('KVORUM_EARLIER_IMAGE');

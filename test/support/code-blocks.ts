@@ -22,3 +22,17 @@ export const { codeBlocks, shellBlocks } = loadScript('lint/shell-commands.mjs')
 export function readRepositoryFile(file: string): string {
   return readFileSync(path.join(repositoryRoot, file), 'utf8');
 }
+
+/**
+ * Returns the shell code blocks between a heading and the next heading of any level.
+ *
+ * @throws Error if the section does not exist or has no shell code block.
+ */
+export function sectionCommands(file: string, heading: string): string[] {
+  const section = readRepositoryFile(file)
+    .split(/^#{2,} /m)
+    .find((text) => text.startsWith(`${heading}\n`));
+  const blocks = shellBlocks(section ?? '').map(({ commands }) => commands);
+  if (blocks.length === 0) throw new Error(`${file} has no commands under "${heading}"`);
+  return blocks;
+}

@@ -26,6 +26,7 @@ import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
 import { crdDowngrade } from './crd-downgrade.js';
+import { operationsGuides } from './operations-guides.js';
 import { operatorsKilled } from './operator-loss.js';
 import { ringAndVolumeDeleted, staleVolume, volumesSwapped } from './wrong-volumes.js';
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
@@ -79,7 +80,8 @@ export const scenarios: Scenario[] = [
   { name: 'reinstall', needs: [], run: reinstall },
   { name: 'disaster-recovery', needs: [], run: disasterRecovery },
   { name: 'backup-procedures', needs: [], run: backupProcedures },
-  // These two install their own clusters, in other namespaces. The second also removes the main one.
+  // These three install their own clusters, in other namespaces. The last also removes the main one.
+  { name: 'operations-guides', needs: [], run: operationsGuides },
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'crd-downgrade', needs: [], run: crdDowngrade },
   // Removes the cluster and installs a new one with the earlier release.
