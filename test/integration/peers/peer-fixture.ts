@@ -48,6 +48,8 @@ export class RecordingInbox implements WorkerInbox {
   readonly connected: PeerBoot[] = [];
   readonly disconnected: string[] = [];
   readonly messages: { peer: string; message: PeerMessage }[] = [];
+  /** Number of keepalive messages, which can arrive at any time and are not listed in `messages`. */
+  keepalives = 0;
   readonly controllers: string[] = [];
   readonly requests: ControlRequest[] = [];
 
@@ -58,7 +60,10 @@ export class RecordingInbox implements WorkerInbox {
     this.disconnected.push(peer);
   }
   peerMessages(peer: string, messages: PeerMessage[]): void {
-    for (const message of messages) this.messages.push({ peer, message });
+    for (const message of messages) {
+      if (message.type === 'alive') this.keepalives += 1;
+      else this.messages.push({ peer, message });
+    }
   }
   controllerConnected(controller: string): void {
     this.controllers.push(controller);

@@ -166,8 +166,8 @@ describe('peer connections', () => {
     const settings = { silentMs: 2_500 };
     const [a, b] = [await startWorker('a', settings), await startWorker('b', settings)];
     join(a, b);
-    await until('signs of life', () => b.inbox.messages.length >= 6 && a.inbox.messages.length >= 6);
-    expect(b.inbox.messages.every(({ message }) => message.type === 'alive')).toBe(true);
+    await until('keepalives', () => b.inbox.keepalives >= 6 && a.inbox.keepalives >= 6);
+    expect(b.inbox.messages).toEqual([]);
     expect(a.inbox.disconnected).toEqual([]);
     // A peer that completes the handshake and then sends nothing.
     dial(b.port, preamble('stream'), framed(encode(helloCodec, helloOf({ id: 'a1' }))));
