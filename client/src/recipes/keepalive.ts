@@ -18,7 +18,7 @@ import { sleep } from '../transport/timeout.js';
 
 export interface HeldResource {
   token: string;
-  /** When the request that acquired the lock or claim was sent. Its TTL cannot have started earlier. */
+  /** The earliest time at which the TTL of the lock or claim can have started on the server. */
   since: ClockReading;
 }
 
