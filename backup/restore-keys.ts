@@ -48,8 +48,10 @@ export class KeyReaderError extends Error {
 }
 
 /**
- * A few example keys for each way in which the cluster differed from the backup: the key was missing and was
- * created, had another value and was replaced, or had another value and was kept.
+ * Example keys that differed between the cluster and the backup, grouped by what the restore did:
+ * - `created`: the key was missing and was restored.
+ * - `replaced`: the key had a different value, which was overwritten.
+ * - `kept`: the key had a different value, which was left unchanged.
  */
 type KeySamples = Record<'created' | 'replaced' | 'kept', readonly string[]>;
 
@@ -74,8 +76,8 @@ export interface KeySink {
 }
 
 /**
- * Writes every batch of `source` to `sink`, and returns the totals. Pauses after each write for as long as it
- * took, which leaves half of the time to other clients. Errors of the source and the sink are passed on.
+ * Writes every batch of `source` to `sink`, and returns the totals. To limit the load on the cluster, each
+ * write is followed by a pause of the same duration. Errors of the source and the sink are propagated.
  */
 export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink): Promise<KeyRestoreTotals> {
   const samples = { created: [], replaced: [], kept: [] };

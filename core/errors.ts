@@ -23,7 +23,10 @@ export interface ErrorKind {
 
 const caller = { fault: 'caller', retryable: false, applied: 'nothing' } as const;
 const world = { fault: 'world', retryable: true, applied: 'nothing' } as const;
-/** The request may have been applied, so a plain retry could apply it twice. */
+/**
+ * Shared properties of errors after which the request may have been applied, so that a retry could apply it
+ * twice.
+ */
 const uncertain = { retryable: false, applied: 'unknown' } as const;
 
 export const errorKinds = {

@@ -42,8 +42,8 @@ export interface Limits {
   /** Time without progress after which a sync is aborted. */
   syncStallTimeoutMs: number;
   /**
-   * Maximum wait for the slowest partitions of a reconfiguration batch. After it, the ready ones are
-   * committed without them.
+   * Maximum time to wait for the slowest partitions when several are reconfigured together. After this time,
+   * the partitions that are ready are committed without the others.
    */
   reconfigurationBatchWaitMs: number;
   /** How long a primary handover may pause writes while the target catches up. */
@@ -67,7 +67,10 @@ export interface Limits {
   rowCacheSize: number;
   /** Maximum amount of log sent in one sync, in bytes. A replica that lacks more receives a snapshot. */
   maxSyncBytes: number;
-  /** Retention of idempotency records, in log time. */
+  /**
+   * Time for which the result of a write is kept for retries with the same idempotency key. It is measured on
+   * the partition's own clock (see `log-time.ts`).
+   */
   idempotencyTtlMs: number;
   /**
    * Number of idempotency records per partition beyond which the oldest are evicted early. Records younger

@@ -15,11 +15,11 @@ export const defaultThresholds = Object.freeze({
   watchResponseBytes: 4 * 1024 * 1024,
   /** Bytes queued for delivery to watchers above which a worker stops reading the logs. */
   watchQueueBytes: 4 * 1024 * 1024,
-  /** Keys per page of the listing with which a watch can begin. */
+  /** Number of keys per page when a watch starts by listing the existing keys. */
   watchListingRows: 500,
   /** Bytes after which a long poll that is catching up is answered. */
   longPollBytes: 1024 * 1024,
-  /** Approximate microseconds of work on listings in one event loop iteration. */
+  /** Approximate time budget for key listings in one event loop iteration, in microseconds. */
   listingCostPerIteration: 1_500,
   /** Partitions from which a listing reads its first keys in one step. */
   listingPartitionsPerStep: 32,

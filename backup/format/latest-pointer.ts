@@ -1,9 +1,9 @@
 /**
  * Writes and reads the small pointer files that name a cluster's latest backup and latest restore point.
  *
- * Without them, a deleted manifest would look like an interrupted backup, and a deleted latest restore point
- * would look like a cluster that stopped earlier. A pointer is written after the file that it references, so
- * readers can detect that the file was deleted.
+ * A pointer is written after the file that it names, so a reader that finds only the pointer knows that the
+ * file was deleted. Without pointers, a deleted manifest would look like an interrupted backup, and a deleted
+ * restore point would go unnoticed if it was the latest.
  */
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
 import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/target-layout.js';

@@ -1,6 +1,9 @@
 /** Format of backup data files: small gzip-compressed SQLite databases that `gunzip` and `sqlite3` can open. */
 
-/** SQLite `application_id` of each kind of file: 'KVpb' and 'KVpt'. */
+/**
+ * SQLite `application_id` of each kind of backup file. A `partition` file ('KVpb' in ASCII) stores rows, and
+ * a `tail` file ('KVpt') stores log entries.
+ */
 export const backupFileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
 export const schemaVersion = 1;
 

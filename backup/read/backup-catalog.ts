@@ -59,7 +59,7 @@ export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'restorePoint'>;
 /** Describes one data file of a backup or log archive. Its `name` is a path relative to the backup target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
 
-/** A recovery point whose files have passed their checks, and a request that selects it. */
+/** A recovery point whose files are intact, paired with the selection criteria that identify it. */
 type IntactPoint = [request: RecoveryTarget, point: RecoveryPointRef];
 
 const hashConcurrency = 4;
@@ -115,11 +115,11 @@ export class BackupCatalog {
   }
 
   /**
-   * Selects a recovery point and runs `check` on it. Corruption is reported together with the latest intact
-   * recovery point.
+   * Selects the requested recovery point, checks that it is intact, and returns it.
    *
-   * @param check - Defaults to {@link checkFiles}.
-   * @throws {@link BackupSelectionError}, {@link CorruptBackupError}
+   * @param check - Throws if the recovery point is corrupt. Defaults to {@link checkFiles}.
+   * @throws {@link BackupSelectionError} if the request matches no recovery point or is ambiguous.
+   * @throws {@link CorruptBackupError} if the check fails. The message suggests an intact alternative.
    */
   async selectIntact(
     requested: RecoveryTarget,
@@ -205,7 +205,7 @@ export class BackupCatalog {
   }
 
   /**
-   * Compares the data files of the point with their SHA-256 hashes. This needs no private key.
+   * Verifies the SHA-256 hashes of a recovery point's data files. No decryption key is needed.
    *
    * @param partitions - Limits the check to the files of these partitions.
    * @throws {@link CorruptBackupError}
@@ -291,10 +291,11 @@ export class BackupCatalog {
   }
 
   /**
-   * Returns the error to report for a failed read. A {@link CorruptBackupError} is extended with the latest intact
-   * recovery point; any other error is returned unchanged.
+   * Appends advice to a {@link CorruptBackupError}: how to select the latest intact recovery point instead.
+   * Any other error is returned unchanged.
    *
-   * @param failed - The point that was being read, as formatted by `formatRecoveryPoint`. It is never suggested.
+   * @param failed - The recovery point that could not be read, as formatted by `formatRecoveryPoint`. The
+   *   advice never suggests it.
    */
   async explainError(error: unknown, requested: RecoveryTarget, failed = ''): Promise<unknown> {
     if (!(error instanceof CorruptBackupError)) return error;

@@ -18,8 +18,8 @@ import { RestoredPartition } from './restored-partition.js';
 import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
- * The archived log entries of a partition to apply on top of a backup (`tail`), and the log position that the
- * partition has afterwards.
+ * Archived log entries to replay on top of one partition of a backup. `tail` is the database that contains
+ * the entries, and `position` is the partition's log position after the replay.
  */
 export interface LogAfterBackup {
   position: CutPosition;
@@ -27,8 +27,8 @@ export interface LogAfterBackup {
 }
 
 /**
- * Reads a backup's manifest file. If retention has just expired the backup, reads the renamed manifest
- * instead.
+ * Reads a backup's manifest file. Retention renames the manifest of an expired backup, so that name is tried
+ * if the normal file is missing.
  */
 async function readManifestFile(target: BackupTarget, directory: string): Promise<Buffer> {
   try {

@@ -18,7 +18,7 @@ export interface LogCompactionInput {
   /** Directory in the backup target that contains the timeline's backups and log archive. */
   directory: string;
   to: RestorePoint;
-  /** All restore points from the backup up to `to`, newest first. */
+  /** The restore points whose log files are replayed, newest first. They span from the backup to `to`. */
   restorePoints: readonly RestorePoint[];
   backup: Pick<Manifest, 'partitions'>;
   /** Partitions to include, or null for all. */

@@ -29,7 +29,10 @@ export interface KeySelection {
 
 type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
 
-/** Yields the import rows of one partition. Dependent keys follow all other keys. */
+/**
+ * Yields the keys of one partition as rows for `/v1/import`. Keys that have an owner key come last, so that
+ * each owner is imported first.
+ */
 export function* toImportRows(
   source: Source,
   { prefix, elapsedMs, wallMs, onExpired }: KeySelection,
@@ -63,7 +66,8 @@ export function* toImportRows(
 }
 
 /**
- * Returns a function that finds the expiry record of a row. A record for an earlier version does not apply.
+ * Loads the expiry records of the keys with `prefix`, and returns a function that looks up the record of a
+ * row. That function ignores records that were written for another version of the row.
  */
 function indexExpiryRecords(
   source: Source,

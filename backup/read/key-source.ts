@@ -19,13 +19,13 @@ export interface KeyReaderTask {
   /** ID of the source cluster; may be '' if the target has backups of only one cluster. */
   store: string;
   /**
-   * ID of the source cluster to fall back to if `store` is empty. Ignored if the backup target has no backups
-   * of it.
+   * ID of the cluster whose backups are read if the task specifies no source cluster (`store` is ''). Ignored
+   * if the backup target has no backups of that cluster.
    */
   defaultStore?: string;
   /**
-   * If true, the recovery point is selected by the rules for restoring a whole cluster. By default, the rules
-   * for restoring a key prefix apply.
+   * If true, the recovery point is selected as for restoring a whole cluster, so the archived log is replayed
+   * by default. Otherwise `RecoveryTarget.isPrefixRestore` applies.
    */
   isFullRestore?: boolean;
   /**

@@ -84,9 +84,10 @@ export async function requireRestorePoint(
 }
 
 /**
- * Splits a timeline's log archive into gap-free ranges, and returns them newest first. Each range ends at its
- * last readable restore point, so a caller that selects a recovery point must check whether newer, corrupt
- * restore points exist, as `selectRecoveryPoint` does.
+ * Groups restore points into ranges in which no log entries are missing, and returns the ranges newest first.
+ *
+ * Corrupt restore points at the end of a range are omitted silently. A caller that selects a recovery point
+ * must therefore check for them itself, as `selectRecoveryPoint` does.
  *
  * @throws TargetError
  */
@@ -115,8 +116,9 @@ export async function readLogRanges(
 /**
  * Reads consecutive restore points, newest first.
  *
- * @param restorePoints - Oldest first. A number occurs twice if its write was retried.
- * @throws CorruptBackupError if a restore point is corrupt or a number is missing; TargetError
+ * @param restorePoints - The files to read, oldest first. Two files have the same sequence number if a write
+ *   was retried.
+ * @throws CorruptBackupError if a restore point is corrupt or a sequence number is missing; TargetError
  */
 export async function* readRestorePointsBackward(
   restorePoints: readonly RestorePointFile[],
@@ -137,10 +139,12 @@ function missingPredecessorError({ name }: RestorePointFile): CorruptBackupError
 }
 
 /**
- * Returns the restore points whose files roll a backup forward to `to`, newest first.
+ * Returns the restore points whose log files must be replayed on top of `backup` to reach the restore point
+ * `to`, newest first.
  *
- * @param timelinePoints - All restore points of the timeline, oldest first.
- * @throws CorruptBackupError if one of them is missing, corrupt or from another timeline; TargetError
+ * @param timelinePoints - All restore points in the backup's timeline directory, oldest first.
+ * @throws CorruptBackupError if a required restore point is missing, corrupt or from another timeline;
+ *   TargetError
  */
 export async function restorePointsAfterBackup(
   backup: Manifest,

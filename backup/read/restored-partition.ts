@@ -47,7 +47,8 @@ export class RestoredPartition {
   /** The latest change of each key that was written after `baseSeq`. */
   private readonly latestChanges: Database.Database;
   /**
-   * Log position at which the partition's first row file was read. The tail files contain every later entry.
+   * Log position at which the backup started to read the partition's rows. All later changes are replayed
+   * from the log entries stored with the backup (`tails`).
    */
   private readonly baseSeq: number;
 
@@ -92,7 +93,8 @@ export class RestoredPartition {
   }
 
   /**
-   * Verifies that the tail files contain every log entry from `baseSeq` up to the position being restored.
+   * Throws a `CorruptBackupError` if any log entry after `baseSeq`, up to the position being restored, is
+   * missing from the backup.
    */
   private assertNoGaps(): void {
     const sql = 'SELECT after_seq, through_seq FROM ranges WHERE partition = ?';
@@ -108,7 +110,10 @@ export class RestoredPartition {
     }
   }
 
-  /** Fills `latestChanges` from the log entries in the tail files, and returns the latest entry timestamp. */
+  /**
+   * Finds the latest change of each key in the backed-up log entries, and stores it in `latestChanges`.
+   * Returns the timestamp of the latest entry.
+   */
   private loadLatestChanges(): number {
     this.latestChanges.exec(
       'CREATE TABLE newest (key BLOB PRIMARY KEY, epoch INTEGER, seq INTEGER, content_type TEXT, value BLOB, kind TEXT)',

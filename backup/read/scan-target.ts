@@ -63,8 +63,9 @@ function addFile(listing: Listing, name: string): void {
 }
 
 /**
- * Reads the pointer files that name the latest backup and restore point, and adds the files that they
- * reference to `listing`. Returns the directories of those files.
+ * Adds each timeline's latest backup and latest restore point to `listing`, as named by its pointer files.
+ * They are added even if they no longer exist, so that their deletion is detected. Returns the directories
+ * that contain them.
  */
 async function followPointers(
   target: BackupTarget,
@@ -96,8 +97,8 @@ async function followPointers(
 }
 
 /**
- * Returns whether a "latest" pointer file names a backup or restore point that is no longer the latest. That
- * happens after a failed update or a downgrade, and retention may then have deleted the referenced file.
+ * Returns whether a pointer file is outdated: the backup or restore point that it names has expired, or a
+ * newer one exists. A failed pointer update or a downgrade can cause this.
  */
 function isOutdated(listing: Listing, kind: 'backup' | 'mark', directory: string, name: string): boolean {
   if (kind === 'mark')

@@ -44,7 +44,10 @@ interface PruneCommand extends Omit<BackupCommandOf<'survey'>, 'type' | 'target'
 
 const maxReportedBackups = 10_000;
 
-/** Lists the backups and applies retention, if the command has a policy. Errors are returned in `reason`. */
+/**
+ * Deletes the backups and archived log files that the command's retention settings no longer retain, and
+ * returns a report of the remaining backups. A failure is described in the report's `reason`.
+ */
 export async function pruneBackups(
   target: BackupTarget,
   command: PruneCommand,
@@ -136,9 +139,11 @@ async function readManifest(target: BackupTarget, name: string): Promise<Manifes
 }
 
 /**
- * Expires a backup by renaming its manifest, with a copy followed by a delete. After a crash in between, the
- * backup is still valid and the next pass expires it. A running restore finds the manifest under its new name
- * for as long as the data files exist.
+ * Marks a backup as expired by renaming its manifest. A restore that is already running can still read the
+ * manifest under the new name.
+ *
+ * The rename is a copy followed by a delete. A crash between the two leaves the backup valid, and the next
+ * retention run expires it.
  */
 async function expireBackup(target: BackupTarget, directory: string): Promise<void> {
   const manifest = `${directory}/${manifestFileName}`;

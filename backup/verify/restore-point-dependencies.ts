@@ -12,9 +12,10 @@ import { isEncrypted } from '../format/data-files.js';
 import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
- * Returns whether the restore point with this number exists.
+ * Returns whether the restore point with the given sequence number exists in the backup target.
  *
- * @param lastWritten - Name of the caller's last restore point. If it has this number, no listing is needed.
+ * @param lastWritten - File name of the restore point that the caller wrote last. If that is the requested
+ *   one, its file is checked directly, which avoids listing the directory.
  * @throws TargetError
  */
 export async function hasRestorePoint(

@@ -1,6 +1,6 @@
 /**
- * Verification of a backup target. It selects and reads recovery points with the code that a restore uses.
- * Without the private key of an encrypted backup, it compares the same files with their hashes.
+ * Verifies that the backups in a backup target can be restored, by reading them with the same code as a
+ * restore. If a backup is encrypted and its private key is unavailable, only the file hashes are checked.
  */
 import {
   listReadableBackups,
@@ -181,7 +181,12 @@ class Verification {
     return passed.map(toRecoveryWindow).sort((a, b) => a.toMs - b.toMs);
   }
 
-  /** Returns whether the point is intact and consistent. @throws CorruptBackupError, once per point */
+  /**
+   * Verifies a recovery point and caches the result. Returns true if it is intact and its backup is not
+   * partial.
+   *
+   * @throws CorruptBackupError on the first call for a corrupt recovery point. Later calls return false.
+   */
   private async verify(point: RecoveryPointRef): Promise<boolean> {
     const key = formatRecoveryPoint(point);
     const known = this.results.get(key);

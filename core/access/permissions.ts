@@ -12,8 +12,8 @@ export const accessVerbs = ['read', 'write', 'delete', 'view'] as const;
 export type AccessVerb = (typeof accessVerbs)[number];
 
 /**
- * A permission that a request requires. `keys` is the key or range that it changes or reveals, or null for
- * `view`.
+ * A permission that a request requires. `keys` is the key or key range that the request reads or writes. It
+ * is null for the `view` verb, which covers only the cluster status.
  */
 export interface RequiredPermission {
   verb: AccessVerb;

@@ -22,16 +22,21 @@ interface PartitionState {
 export interface RestorePointDraft {
   partitions: ArchivedPosition[];
   files: ArchivedLogFile[];
-  /** Whether the restore point starts a new log range, because there was a gap since the previous one. */
+  /**
+   * True if the restore point is the first of a gap-free range, so that it does not depend on earlier ones.
+   */
   isFirst: boolean;
   gaps: number;
-  /** Last archived position, indexed by partition. It may be beyond the cut. */
+  /**
+   * The last archived log position of each partition. It may be later than the position to which the restore
+   * point restores.
+   */
   throughSeqs: number[];
 }
 
 /**
- * Maximum number of archived log files that one restore point lists. More accumulate only after days without
- * a restore point. They are then never listed, and the archive continues after a gap.
+ * Maximum number of archived log files that one restore point may list. It is exceeded only after days
+ * without a restore point. The files are then abandoned, which leaves a gap in the log archive.
  */
 const filesMax = 20_000;
 
@@ -42,7 +47,7 @@ export class ArchivedPositionTracker {
   lossCount = 0;
   /** Number of gaps so far, counted across all partitions. Each gap starts a new contiguous log range. */
   private gaps = 0;
-  /** Value of `gaps` when the latest restore point was written. A higher `gaps` means a gap since then. */
+  /** Value of the `gaps` counter when the latest restore point was written, used to detect new gaps. */
   private recordedGaps = 0;
 
   /** @param latest - Positions of the latest restore point, or null to start a new archive. */
@@ -103,8 +108,10 @@ export class ArchivedPositionTracker {
   }
 
   /**
-   * Returns whether the log archive contains every partition up to the given consistent cut. `passed` means
-   * that the cut lies in a gap of the archive, and can never be used.
+   * Returns whether every partition's log has been archived up to its position in the given consistent cut.
+   * - `reached`: all partitions are archived that far.
+   * - `waiting`: some partitions are not archived that far yet.
+   * - `passed`: the cut precedes a gap in the archive, and can never be used.
    */
   checkCut({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
     if (positions.some(({ partition, seq }) => (this.partitionStates[partition]?.sinceSeq ?? 0) > seq))

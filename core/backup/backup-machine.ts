@@ -93,8 +93,8 @@ interface PartitionState {
   files: BackupFile[];
   position: CutPosition | null;
   /**
-   * Whether the worker stopped backing up the partition after it had reached the consistent cut. If the
-   * backup has to take a later cut, the partition must then be read again.
+   * True if the worker finished backing up the partition and then stopped following its log. If the backup's
+   * end position (the consistent cut) moves later, the partition must be read again.
    */
   isDropped: boolean;
 }
@@ -129,7 +129,8 @@ export class BackupMachine {
   private isTakingCut = false;
   private cut: ConsistentCut | null = null;
   /**
-   * Reason why the backup will have no consistent cut and so be partial, or '' while a cut is still possible.
+   * Why the partitions cannot be backed up as of a single moment, which makes the backup partial. '' if there
+   * is no such problem.
    */
   private noCutReason = '';
   /**
@@ -310,8 +311,8 @@ export class BackupMachine {
   }
 
   /**
-   * Returns the files of the backup. A tail file (the log entries committed while the backup ran) is listed
-   * only for those partitions that its worker has completed.
+   * Returns the data files to list in the backup's manifest. Each file of log entries is listed only for the
+   * partitions that the worker that wrote it has finished.
    */
   private files(): BackupFile[] {
     const finished = new Map<WorkerId, Set<number>>();

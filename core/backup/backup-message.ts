@@ -45,11 +45,11 @@ const file = struct({
   seq: positionCodec,
 });
 
-/** Command to write the rows of these partitions, and every entry committed in them from now on. */
+/** Command to back up the listed partitions: their current rows, and every log entry committed afterwards. */
 const archive = struct({ ...targetLocationFields, id, partitions });
 /**
- * Command to write the committed entries up to the given positions, which may be ahead of the worker's
- * replica. A `seq` of 0 means the replica's current position.
+ * Command to complete the backup of each listed partition by storing its committed log entries up to position
+ * `seq`. The worker's replica may not have reached `seq` yet. 0 means the replica's current position.
  */
 const finish = struct({
   run: identifierCodec,
@@ -61,7 +61,10 @@ const publish = struct({ ...targetLocationFields, id, manifest: bytes(messageByt
 /** Command that ends the backup session. The worker discards its state for that session. */
 const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
-/** Lists the backups of this cluster incarnation. Only controllers that predate `prune` set `keep`. */
+/**
+ * Command to list the cluster's backups. Controllers of older releases, which lack the `prune` command, also
+ * send retention counts in `keep`.
+ */
 const survey = struct({
   ...targetLocationFields,
   wallMs: timeCodec,
@@ -72,8 +75,8 @@ const survey = struct({
   logMs: optional(timeCodec),
 });
 /**
- * Command to delete the backups that the `RetentionPolicy` in `keep` no longer retains, and to list the rest.
- * It may be sent only to workers that advertise the `rpo` capability.
+ * Command to apply the retention policy in `keep`: delete the backups that it no longer retains, and list the
+ * rest. Only workers that advertise the `rpo` capability understand this command.
  */
 const prune = struct({
   ...targetLocationFields,
@@ -94,7 +97,10 @@ export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCom
 const archived = struct({ run: identifierCodec, partition: partitionCodec, files: list(file, filesMax) });
 /** Reports that these partitions failed and must be read again, by this worker or another. */
 const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
-/** Response to `finish`: the positions up to which entries are written, and all files that contain them. */
+/**
+ * Response to the `finish` command. It lists the last backed-up log position of each partition, and the files
+ * that contain the log entries.
+ */
 const finished = struct({
   run: identifierCodec,
   round: u32,

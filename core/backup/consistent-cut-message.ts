@@ -10,7 +10,10 @@ const partitionsMax = 65_536;
 
 export const cutRequestCodec = struct({ requestId: positionCodec, step: stringEnum(['hold', 'resume']) });
 
-/** Like `hold`, with a longer time limit for the pause. Requires the `rpo` capability. */
+/**
+ * Codec for a request that makes a worker pause writes for up to `holdMs` milliseconds, instead of the
+ * default duration. Only workers that advertise the `rpo` capability understand it.
+ */
 export const extendedPauseRequestCodec = struct({ requestId: positionCodec, holdMs: u16 });
 
 export const cutReportCodec = struct({
@@ -18,7 +21,10 @@ export const cutReportCodec = struct({
   step: stringEnum(['held', 'confirmed']),
   /** Reason why the cut failed, or '' on success. */
   refused: ascii(128),
-  /** Positions of the partitions that the worker leads. They must be identical in both steps. */
+  /**
+   * Log positions of the partitions that the worker leads. The responses to the pause request and to the
+   * resume request must contain the same positions.
+   */
   positions: list(struct({ partition: u16, epoch: positionCodec, seq: positionCodec }), partitionsMax),
 });
 

@@ -33,8 +33,8 @@ export const writePauseMs = 50;
  */
 export const maxWritePauseMs = 2_000;
 /**
- * A worker's rejection reason when its pause expired before the controller ended it. Part of the protocol:
- * workers of other releases send this exact text, so it must not change.
+ * Error text that a worker returns if its write pause timed out before the controller asked it to resume.
+ * Workers of other releases send this exact text, so it must not change.
  */
 export const writePauseExpiredReason = 'it had to let its writes go';
 /**

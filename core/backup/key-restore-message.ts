@@ -55,8 +55,8 @@ export const keyRestoreReportCodec = struct({
   partitions: u32,
   done: u32,
   /**
-   * Key counts since this attempt started. `ended` counts expired keys. For the other fields, see
-   * `node/service/import/row-writer.ts`.
+   * Number of keys per outcome since this execution of the restore started. `ended` counts keys that were
+   * skipped because they have expired. See `node/service/import/row-writer.ts` for the other fields.
    */
   counts: struct({
     created: positionCodec,
@@ -66,7 +66,10 @@ export const keyRestoreReportCodec = struct({
     ownerless: positionCodec,
     ended: positionCodec,
   }),
-  /** Samples of the keys that were created or overwritten (`changed`), and that differ but were `kept`. */
+  /**
+   * Example keys. `changed` lists keys that the restore created or overwrote. `kept` lists keys whose value
+   * differs from the backup but was left unchanged.
+   */
   changed: names,
   kept: names,
 });

@@ -15,8 +15,8 @@ interface PartitionState {
 export interface AssignedPartition {
   partition: number;
   /**
-   * True if every candidate worker has already failed to archive the partition, so that the assigned one must
-   * accept a gap in the archive.
+   * True if every candidate worker has already failed to archive the partition. The assigned worker must then
+   * proceed even if its log lacks some entries, which leaves a gap in the archive.
    */
   isLastResort: boolean;
 }
@@ -78,7 +78,10 @@ export class LogArchiveAssignment {
     this.partitionStates.forEach((_, partition) => this.release(partition, worker, now));
   }
 
-  /** Takes the partition from its worker if that replica is out of sync and another one is in sync. */
+  /**
+   * Unassigns a partition from its archiving worker if that worker's replica is lagging and an in-sync
+   * replica is available.
+   */
   releaseIfLagging(partition: number, now: number, cluster: SourceSelectionInput): void {
     const worker = this.workerOf(partition);
     const inSync = listSourceCandidates(cluster, partition, false).flat();

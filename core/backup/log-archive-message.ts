@@ -25,8 +25,8 @@ const rangesMax = 1_000_000;
 const location = {
   ...targetLocationFields,
   /**
-   * Number that changes with every confirmed data loss (see `RestorePoint.branch`). Entries that were
-   * archived under another number are not part of this archive.
+   * Identifies the cluster's current history. It changes whenever an administrator confirms a data loss, so
+   * that log entries from before and after the loss are not mixed.
    */
   branch: positionCodec,
 };
@@ -39,9 +39,10 @@ const positions = list(struct({ partition: partitionCodec, seq: positionCodec })
  */
 const gather = struct(location);
 /**
- * Command to archive the committed entries of each listed partition after position `seq`. A worker whose log
- * no longer reaches back to `seq` rejects the partition, unless `takesGap` is set because no other replica
- * has those entries either.
+ * Command to start archiving the committed log entries of each listed partition after position `seq`.
+ *
+ * A worker that has already compacted those entries rejects the partition. If `takesGap` is set, no other
+ * replica has them either, and the worker continues after the gap instead.
  */
 const follow = struct({
   ...location,
@@ -56,8 +57,8 @@ const seal = struct({ run: identifierCodec, items: positions });
 const markFields = { ...location, number: positionCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
 const mark = struct(markFields);
 /**
- * Command to write a restore point after checking that the files on which it depends still exist. It may be
- * sent only to workers that advertise the `rpo` capability. Other workers are sent `mark`.
+ * Command to write a restore point after checking that the files on which it depends still exist. Workers
+ * without the `rpo` capability are sent the `mark` command instead, which omits the check.
  */
 const checkedMark = struct({
   ...markFields,
@@ -113,7 +114,7 @@ const stored = struct({
 });
 /** Reports that files cannot be stored at the moment. The worker keeps retrying. */
 const delayed = struct({ run: identifierCodec, reason: ascii(512) });
-/** Response to `mark`. `reason` explains why the restore point was not written, and is '' on success. */
+/** Response to a command to write a restore point. `reason` is the error message, or '' on success. */
 const marked = struct({ run: identifierCodec, number: positionCodec, reason: ascii(512) });
 /** Response to `findLatest`. `reason` explains a failure, and is '' on success. */
 const latest = struct({
@@ -133,11 +134,19 @@ const latest = struct({
     }),
   ),
 });
-/** Response to `gather`, sent after all files have been reported. */
+/**
+ * Reports that the worker has listed all log files that it archived for the previous controller. It completes
+ * the `gather` command.
+ */
 const gathered = struct({ run: identifierCodec });
-/** Sent instead of `marked`: the restore point was not written because the previous one no longer exists. */
+/**
+ * Reports that a restore point was not written, because the previous one is missing from the backup target.
+ */
 const broken = struct({ run: identifierCodec, number: positionCodec });
-/** Sent before `marked`: the base backup is missing, or is encrypted to other recipients than the log. */
+/**
+ * Reports that the archived log cannot be replayed on top of the full backup `id`. That backup is either
+ * missing, or encrypted with different keys than the log.
+ */
 const unusableBase = struct({
   run: identifierCodec,
   id: ascii(64),

@@ -71,7 +71,10 @@ interface Gathering {
   until: number;
 }
 
-/** Waits until the log is archived up to `cut`. */
+/**
+ * The state in which the log positions of the next restore point (`cut`) are known, and the controller waits
+ * for the workers to archive their logs up to them.
+ */
 interface Reaching {
   type: 'reaching';
   cut: ConsistentCut;
@@ -97,7 +100,7 @@ export class LogArchive {
   private assignment = new LogArchiveAssignment(0);
   /** Archived positions, or null until the latest restore point has been looked up. */
   private positions: ArchivedPositionTracker | null = null;
-  /** The current contiguous log range, as recorded in the latest restore point. */
+  /** Describes the gap-free part of the log archive that ends at the latest restore point. */
   private range: RangeState = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
   private lookupWorker: WorkerId | null = null;
   private lookupAt = -Infinity;
@@ -119,11 +122,10 @@ export class LogArchive {
   refusedSince: number | null = null;
   private startedAt = 0;
   /**
-   * Counts of `requestRestorePoint` calls:
-   *
-   * - `made`: all calls.
-   * - `started`: the calls made before work on the current restore point began.
-   * - `served`: the calls that a written restore point has satisfied.
+   * Counters of the requests for an immediate restore point (see `requestRestorePoint`):
+   * - `made`: all requests.
+   * - `started`: the requests made before work on the current restore point began.
+   * - `served`: the requests that a written restore point has satisfied.
    */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
@@ -379,9 +381,9 @@ export class LogArchive {
   }
 
   /**
-   * Returns whether the cluster's current state continues from a restore point, so that the log archive can
-   * continue from it too. A restore point beyond the end of a primary's log was written before the cluster
-   * was rolled back to an earlier state.
+   * Returns whether a restore point is part of the cluster's current history, so that archiving can resume
+   * from it. It is not if a data loss was confirmed since. Nor is it if its position is beyond the end of a
+   * primary's log, which means that the cluster was rolled back.
    */
   private isOnTimeline(
     { branch, partitions }: LatestRestorePoint,

@@ -18,16 +18,21 @@ import { isSafePath } from './target-layout.js';
 export interface BackupFile {
   /** File name, relative to the backup's directory. */
   name: string;
-  /** `partition` files hold rows of one partition. `tail` files hold the later entries, up to the cut. */
+  /**
+   * The file's content. A `partition` file has rows of one partition. A `tail` file has log entries that were
+   * committed while the backup was running.
+   */
   kind: 'partition' | 'tail';
-  /** Partitions for which the file is valid. Data of other partitions in it is ignored. */
+  /** The partitions to restore from this file. Any data of other partitions in the file is ignored. */
   partitions: number[];
   bytes: number;
   /** SHA-256 of the file as stored, in hexadecimal. */
   sha256: string;
   /** Number of rows, or of changes in a tail file. */
   rows: number;
-  /** Commit position that the rows of a `partition` file reflect. 0 for a tail file. */
+  /**
+   * For a file of rows, the partition's commit position when the rows were read. 0 for a file of log entries.
+   */
   seq: number;
 }
 

@@ -21,8 +21,9 @@ export interface MetadataSchema {
   /** Validators by member name. */
   checks: Record<string, JsonValidator>;
   /**
-   * The JSON properties that a document without a checksum may have, namely those that predate checksums.
-   * Never extend this list: it ensures that corrupting the property name `checksum` cannot disable the check.
+   * The JSON properties allowed in legacy documents, which have no checksum. Never extend this list. It
+   * ensures that a newer document whose `checksum` property name is corrupt is rejected, instead of being
+   * accepted as a legacy document.
    */
   uncheckedMembers: readonly string[];
 }

@@ -94,7 +94,10 @@ export function listRecoveryWindows(
   return [...ranges, ...standalone].sort((a, b) => a.toMs - b.toMs);
 }
 
-/** Returns the last recovery point up to `atMs`, or null if that time is outside all recovery ranges. */
+/**
+ * Returns the latest recovery point at or before `atMs`. Returns null if neither the log archive nor a backup
+ * covers that time.
+ */
 export function recoveryPointAt(
   backups: readonly StoredBackup[],
   logRanges: readonly ContiguousLogRange[],

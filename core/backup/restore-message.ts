@@ -25,7 +25,10 @@ export const restoreRequestCodec = struct({
   requestId: positionCodec,
   /** The restore source: a `RestoreSpec` serialized as ASCII JSON. */
   wanted: ascii(8_192),
-  /** The data from which the worker must build its local store, or null to only locate the backup. */
+  /**
+   * Specifies which partitions to load from which recovery point, and in which epoch. If null, the worker
+   * only locates the backup.
+   */
   order: optional(struct({ folder, epoch: positionCodec, partitions })),
 });
 
@@ -33,7 +36,10 @@ export const restoreReportCodec = struct({
   requestId: positionCodec,
   /** Error message if the restore cannot proceed, otherwise ''. */
   failed: ascii(512),
-  /** The backup already being restored, or else the requested one. Null until it has been found. */
+  /**
+   * The backup that the worker has located, or null if it has found none yet. If a restore is already in
+   * progress, this is the backup of that restore.
+   */
   found: optional(
     struct({
       folder,
@@ -88,7 +94,7 @@ export interface RestoreFailure {
  */
 const permanentPrefix = 'Restore failed: ';
 
-/** Returns the value of `failed` for an error that the worker does not retry. */
+/** Formats a restore error for a worker's report, with a prefix that marks it as permanent (not retried). */
 export function formatPermanentFailure(reason: string): string {
   return permanentPrefix + reason;
 }

@@ -1,10 +1,9 @@
 /**
- * Format of a restore point in the log archive: a consistent cut to which a backup can be rolled forward, and
- * the log files needed for that. Like a backup's manifest, it is written only after all of its files are in
- * the target. Files that no restore point lists are ignored.
+ * File format of restore points. A restore point is a moment to which the cluster can be restored by
+ * replaying the archived log on top of a full backup.
  *
- * Restore points are numbered. Those from `first` onwards form a contiguous log range: together, their files
- * contain every entry from the start of the range up to the latest cut.
+ * Each restore point records one log position per partition, and lists the log files added since the previous
+ * restore point. It is written only after those files are stored. Unlisted log files are ignored.
  */
 import { isRuleEnabled } from '../safety-rules.js';
 import { dataFileChecks, type BackupFile, type Manifest } from './manifest.js';
@@ -26,8 +25,8 @@ import { isSafePath, timelineDirectory } from './target-layout.js';
 export type ArchivedLogFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'rows' | 'partitions'>;
 
 /**
- * A partition's log position (`epoch`, `seq`) at a restore point. The log archive contains all of the
- * partition's entries from after `sinceSeq` up to that position.
+ * A partition's log position at a restore point, given by `epoch` and `seq`. The log archive contains all of
+ * the partition's entries in the range (`sinceSeq`, `seq`].
  */
 export type ArchivedPosition = [epoch: number, seq: number, sinceSeq: number];
 
@@ -40,11 +39,14 @@ export interface RestorePoint {
   number: number;
   /** Number of the earliest restore point from which the log archive continues to this one without a gap. */
   first: number;
-  /** Wall-clock time of restore point `first`. */
+  /**
+   * Time since which the log archive has no gaps, in milliseconds since the Unix epoch. It is the time of the
+   * restore point whose number is `first`.
+   */
   sinceMs: number;
   /**
-   * The archived log may be replayed only on top of a backup whose `highestEpoch` is at least this value. An
-   * earlier backup may predate a confirmed data loss.
+   * Minimum `highestEpoch` that a backup must have for this archived log to be replayed on top of it. It
+   * excludes backups that may predate a confirmed data loss.
    */
   fromEpoch: number;
   /**
@@ -130,8 +132,8 @@ export function canRollForwardTo(backup: BaseBackup, { fromEpoch, partitions }: 
 }
 
 /**
- * Returns whether the backup is at or beyond the restore point in all of its partitions. If so, it needs no
- * file of this or an earlier restore point.
+ * Returns whether a backup already contains all changes up to a restore point, in every partition that the
+ * backup includes.
  */
 export function isCoveredByBackup({ partitions }: RestorePoint, backup: BaseBackup): boolean {
   return backup.partitions.every(({ partition, seq }) => (partitions[partition]?.[1] ?? Infinity) <= seq);

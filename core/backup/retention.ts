@@ -42,8 +42,8 @@ export interface BackupGroup {
 }
 
 /**
- * The backup retention policy of a cluster. Its counts apply to all backups, and the policies of backup
- * groups can only retain additional ones.
+ * The backup retention policy of a cluster. A backup is retained if either the cluster-wide counts or the
+ * counts of its group (such as a schedule) retain it.
  */
 export interface RetentionPolicy extends RetentionCounts {
   groups?: BackupGroup[];
@@ -62,8 +62,8 @@ export interface LogRange {
 
 export interface ArchivedRanges {
   /**
-   * End of the recovery window: the current time, or the time of the last write to the archive if that is
-   * earlier. A clock that jumps ahead therefore does not move the window.
+   * End of the point-in-time recovery window, in milliseconds since the Unix epoch. It is the earlier of the
+   * current time and the last write to the archive, so a clock that jumps ahead cannot expire data.
    */
   endMs: number;
   ranges: readonly LogRange[];
@@ -142,9 +142,11 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
 }
 
 /**
- * Returns the backups that point-in-time recovery needs as starting points: for each contiguous range of the
- * log archive, the one from which its earliest restore point in the recovery window is reached. The entire
- * archive also counts as a range, in case some restore points cannot be read.
+ * Returns the full backups to retain so that the whole point-in-time recovery window stays restorable.
+ *
+ * For each gap-free range of the log archive, that is the latest backup taken before the window starts, or
+ * else the oldest backup. One more is selected in the same way from all backups, in case some restore points
+ * are unreadable.
  *
  * @param successful - The successful backups, newest first.
  */
@@ -162,9 +164,10 @@ function basesOfWindow(
 }
 
 /**
- * Returns the backups that point-in-time recovery will need as starting points when the recovery window
- * advances: the first of each period of the window's length. If they were deleted, the current starting
- * backup and the log archive after it could never be deleted.
+ * Returns the recent full backups to retain as future starting points for point-in-time recovery.
+ *
+ * Time is divided into periods as long as the recovery window, and the first backup of each is selected.
+ * Without these backups, the oldest starting point and the log archived after it could never be deleted.
  *
  * @param successful - The successful backups, newest first.
  */
@@ -199,12 +202,12 @@ export interface StoredLogFile {
 }
 
 /**
- * Returns the names of the log archive files to delete, in a safe order: oldest restore point first, segments
- * last. Files are kept two days longer than needed, so that running restores can finish.
+ * Returns the names of the log archive files to delete, in a safe order: restore points (oldest first), then
+ * log files. Files are kept two days longer than needed, so that running restores can finish.
  *
- * A segment can be much older than the restore point that lists it, for example if the cluster was
- * unavailable in between. It is always newer than the restore point two before that one, which therefore
- * determines the cutoff.
+ * A log file can be much older than the restore point that lists it, for example after an outage. However, a
+ * file listed by restore point N is always newer than restore point N - 2. The cutoff for log files is
+ * therefore the time of restore point N - 2, where N is the oldest one retained.
  */
 export function planLogDeletion(files: readonly StoredLogFile[], neededFromMs: number): string[] {
   const restorePoints = files.flatMap((file) => {

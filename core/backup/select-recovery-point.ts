@@ -30,12 +30,16 @@ export interface StoredBackup {
 
 /** The criteria by which a recovery point is selected. */
 export interface RecoveryTarget extends Pick<RestoreSpec, 'store' | 'backup' | 'at'> {
-  /** The cluster to use if `store` is empty and the target has backups of this cluster. */
+  /**
+   * ID of the cluster whose backups are used if the request specifies no source cluster (`store` is '').
+   * Ignored if the backup target has no backups of that cluster.
+   */
   defaultStore?: string;
   /**
-   * Whether the recovery point is for restoring a key prefix into a running cluster. Without `at`, the newest
-   * backup is then used without the log archive, which would replay the change that is to be undone. With
-   * `at`, a time outside the recovery windows is accepted.
+   * True when restoring a key prefix into a running cluster. This changes the selection in two ways:
+   * - Without a target time (`at`), the latest backup is used without replaying the archived log. The log
+   *   would repeat the change that the user wants to undo.
+   * - With a target time, that time may lie outside the recovery windows.
    */
   isPrefixRestore?: boolean;
 }
@@ -62,7 +66,10 @@ export type TimeFormat = (wallMs: number) => string;
 
 const rangesShownMax = 10;
 
-/** Narrows the timelines of a target to one history of one cluster. */
+/**
+ * Selects the timelines (backup directories of one cluster incarnation each) in which to search for a
+ * recovery point. Returns an error if no backup matches, or if the choice of cluster or history is ambiguous.
+ */
 export function selectTimelineScope(
   all: readonly Timeline[],
   target: RecoveryTarget,
@@ -230,7 +237,10 @@ function findSkippedBackup(
   return skipped?.reason ?? null;
 }
 
-/** Describes an unusable restore point between `point` and `atMs`, or returns null if there is none. */
+/**
+ * Returns an error message if a restore point that is closer to `atMs` than the selected `point` is missing
+ * or unusable. Returns null otherwise.
+ */
 function findSkippedRestorePoint(
   timelines: readonly Timeline[],
   logRanges: readonly ContiguousLogRange[],

@@ -16,9 +16,10 @@ export interface SourceSelectionInput {
 type Candidates = readonly (readonly WorkerId[])[];
 
 /**
- * Returns the workers that can read a partition for a backup.
+ * Returns the workers from which a partition can be backed up: first the in-sync followers, then the primary.
  *
- * @param isUrgent - Accept any intact replica if no primary is serving to report which ones are in sync.
+ * @param isUrgent - Applies if the partition has no serving primary. If true, all intact replicas are
+ *   returned. If false, none are.
  */
 export function listSourceCandidates(
   cluster: SourceSelectionInput,
@@ -50,8 +51,8 @@ function canArchive(worker: WorkerRecord | undefined, voter: ReplicaIdentity, pa
 }
 
 /**
- * Assigns each partition to the least loaded of its best candidates, starting with the partitions that have
- * the fewest. Partitions without a candidate are omitted.
+ * Assigns each partition to the least loaded worker among its preferred candidates. Partitions with the
+ * fewest candidates are assigned first, and those without any are omitted.
  *
  * @param load - Number of partitions already assigned to each worker. It is updated in place.
  */

@@ -23,10 +23,12 @@ const deploymentIdLength = 8;
 const partitionDigits = 3;
 
 /**
- * Returns the timeline directory of a cluster incarnation, relative to the target.
+ * Returns the directory that contains a cluster's backups and log archive, relative to the backup target. A
+ * restored or cloned cluster gets a different directory than the original.
  *
- * @param incarnation - The cluster incarnation from the ring metadata, or '' if none is recorded.
- * @param deploymentId - The deployment ID of the ring store, or '' if none is configured.
+ * @param incarnation - ID that changes whenever the cluster is created, recovered or moved, or '' if none is
+ *   recorded.
+ * @param deploymentId - ID of the installation in which the cluster runs, or '' if none is configured.
  */
 export function timelineDirectory(clusterId: string, incarnation: string, deploymentId: string): string {
   const hasSuffix = deploymentId !== '' && isRuleEnabled('directory-per-incarnation');

@@ -79,7 +79,9 @@ export function groupByTimeline({ backups, unreadable, restorePoints }: TargetCo
 }
 
 /**
- * Returns the name of the timeline directory or, for a backup that was copied out of it, the name's prefix.
+ * Returns the ID of the timeline that a backup belongs to, which is the name of the timeline's directory. For
+ * a backup that was copied elsewhere, returns the incarnation ID in its manifest, with which that name
+ * starts.
  */
 function timelineIdOf({ directory, manifest }: StoredBackup): string {
   const timeline = parentTimelineDirectory(directory);
@@ -130,7 +132,8 @@ export function findConflictingTimelines(timelines: readonly Timeline[], atMs: n
 }
 
 /**
- * Returns whether both contain files of the same timeline, as after a backup was copied within the target.
+ * Returns whether two timelines are copies of each other, as after a backup was copied to another directory
+ * of the backup target.
  */
 function isCopy({ id: a }: Timeline, { id: b }: Timeline): boolean {
   return a === b || a.startsWith(`${b}-`) || b.startsWith(`${a}-`);

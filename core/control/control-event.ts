@@ -54,7 +54,10 @@ export type PeerAddress = Pick<Member, 'host' | 'peerPort'>;
 
 export type ControlEvent =
   | { type: 'tick' }
-  /** Requests a consistent cut. `done` is called once, with the outcome. */
+  /**
+   * Requests a consistent cut: one log position per partition, all from the same moment. `done` is called
+   * once, with the outcome.
+   */
   | { type: 'cutRequested'; done: (outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void }
   | { type: 'expected'; workers: ExpectedWorker[] }
   /** The access policy has changed. */

@@ -22,11 +22,12 @@ export class WorkerRequests {
    */
   publishedVersion = 0;
   /**
-   * Whether the worker addresses in the ring configuration have matched the actual addresses at least once.
-   * The ring is not sent to workers before that.
+   * True once the worker addresses in the ring configuration have matched the workers' actual addresses.
+   * Until then the configuration is not sent to workers, because it may point to the cluster that this one
+   * was cloned from.
    */
   private addressesMatched = false;
-  /** The serialized addresses of the last `connect` effect. */
+  /** The worker addresses that the controller last asked to connect to, serialized to detect changes. */
   private connections = '';
   private payload: { version: number; bytes: Uint8Array } | null = null;
 
@@ -87,8 +88,8 @@ export class WorkerRequests {
   }
 
   /**
-   * Sends the current ring to all workers, but only once its addresses match the platform's. A cloned ring
-   * may still contain the addresses of the original cluster.
+   * Sends the current ring configuration to all workers. Nothing is sent until its addresses match the
+   * workers' actual addresses, because a cloned cluster starts with the addresses of the original.
    */
   publish(now: number): void {
     const { record } = this.updater;

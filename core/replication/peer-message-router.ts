@@ -101,9 +101,9 @@ export class PeerMessageRouter {
   }
 
   /**
-   * Checks a peer's disk for a rollback, by comparing its reported boots with the write position that it last
-   * reported, and responds with the result. No response is sent for an unknown local store, because this
-   * worker cannot confirm that it is up to date.
+   * Checks whether a peer's disk was rolled back, and sends the peer the result. The peer's boot history is
+   * compared with the write position that it reported earlier. Nothing is sent if this worker has no earlier
+   * report for that disk.
    */
   private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
     const { peerBoots } = this.context;
@@ -118,8 +118,9 @@ export class PeerMessageRouter {
   }
 
   /**
-   * Persists the boot count and run ID of a peer when it first takes part in replication, which shows that
-   * its disk has been verified. The record is used later to detect a rollback of that disk.
+   * Persists a peer's current boot (process start), so that a later rollback of its disk can be detected.
+   * This happens when the peer first takes part in replication, which implies that its disk has been
+   * verified.
    */
   private recordBoot(from: WorkerId): void {
     const peer = this.context.peers.get(from);

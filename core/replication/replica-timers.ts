@@ -41,8 +41,8 @@ export class ReplicaTimers {
   }
 
   /**
-   * Returns the work that this tick must cover. Call this before the tick's step starts, because every step
-   * counts as activity.
+   * Determines which periodic work is due in this tick. Call this before the state machine starts to process
+   * the tick, because processing any event counts as activity.
    */
   scope(now: number): TickScope {
     const intervalMs = this.components.context.limits.readLeaseRenewIntervalMs;

@@ -13,8 +13,8 @@ export const epochsPerSecond = 16;
 /** The wall-clock time that corresponds to epoch 0: 1 January 2026, UTC. */
 const clockStartMs = 1_767_225_600_000;
 /**
- * Step by which the epoch counter jumps ahead if the controller's clock is far behind it. Epochs then
- * continue to follow the clock, offset by a multiple of this value.
+ * Offset that a controller adds to clock-derived epoch numbers if its clock is far behind the stored epoch
+ * counter. The offset is added as many times as needed to catch up.
  */
 export const epochWrapSize = 2 ** 32;
 /**
@@ -23,8 +23,8 @@ export const epochWrapSize = 2 ** 32;
  */
 export const epochsMax = 2 ** 42;
 /**
- * Maximum amount by which a received epoch may exceed the expected value before it is rejected. It
- * corresponds to about 18 hours, which allows for clock skew and for a cluster that was idle.
+ * Maximum amount by which a received epoch may exceed the expected value before it is rejected. Epochs are
+ * derived from the wall clock at 16 per second, so this tolerates about 18 hours of clock skew or idle time.
  */
 export const maxEpochJump = 2 ** 20;
 
@@ -46,7 +46,7 @@ export function isEpochInRange(epoch: number, known: number, wall: number): bool
   return epoch < epochsMax && (clock === 0 || epoch % epochWrapSize <= clock + maxEpochJump);
 }
 
-/** Returns the highest version or epoch in the ring, from which later counting continues. */
+/** Returns the largest of a ring configuration's version number and all its epoch numbers. */
 export function highestRingCounter({ version, epochCounter, partitions }: RingRecord): number {
   return partitions.reduce(
     (highest, { epoch, attempt }) => Math.max(highest, epoch, attempt),

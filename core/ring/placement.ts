@@ -48,8 +48,8 @@ export interface PlacementRequest {
 /** Maximum load of a worker, in tenths of the mean load. The result is rounded up. */
 const loadBoundTenths = 11;
 /**
- * Maximum load of a worker if keeping replicas in different zones requires more than `loadBoundTenths`, in
- * tenths of the mean load.
+ * Higher limit on a worker's replica count, in tenths of the mean (20 is twice the mean). It applies only if
+ * the normal limit, `loadBoundTenths`, is too low to keep replicas in different zones.
  */
 const zonesBoundTenths = 20;
 /**
@@ -156,9 +156,8 @@ class PlacementPlan {
   }
 
   /**
-   * Returns a partition's replica slots (one entry per voter), padded with `noWorker` or shortened to
-   * `voterCount`. Surplus slots are removed in this order: vacant ones, those that share a zone, then the
-   * last.
+   * Adjusts a partition's list of workers to the length `voterCount`. A short list is padded with `noWorker`.
+   * A long list first loses its `noWorker` entries, then workers that share a zone, then its last entries.
    */
   #slotsFor(current: readonly number[], voterCount: number): number[] {
     const slots = [...current];

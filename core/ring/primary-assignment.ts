@@ -11,7 +11,9 @@ import { noWorker } from './replica-assignment.js';
 
 export interface PrimaryLimits {
   readonly loadMax: number;
-  /** A worker with fewer primaries than this takes some over, up to `loadTarget`. */
+  /**
+   * Minimum number of primaries per worker. A worker below it takes over primaries until it has `loadTarget`.
+   */
   readonly loadMin: number;
   readonly loadTarget: number;
 }

@@ -29,9 +29,8 @@ export interface AssignmentLimits {
 }
 
 /**
- * Specifies which moves must respect the limit of replicas per zone. It applies when placing one replica
- * displaces others in a chain of moves.
- *
+ * Placing a replica on a full worker displaces other replicas in a chain of moves. This type specifies which
+ * of those moves must respect the limit of replicas per zone:
  * - `strict`: all moves.
  * - `first-free`: all moves but the first.
  * - `free`: no move.
@@ -52,8 +51,8 @@ const notReached = -2;
 export class ReplicaAssignment {
   readonly #held: Set<number>[];
   /**
-   * For each worker, 1 if a `strict` search found no chain of moves from it to a worker with capacity. The
-   * result stays valid until a worker's load decreases.
+   * Cache of failed searches, indexed by worker. 1 means that no replica can be moved off the worker within
+   * the zone limits, even by displacing others. It stays valid until any worker's load decreases.
    */
   readonly #exhausted: Uint8Array;
   /** Number of replica moves so far, counting every move of a chain. */

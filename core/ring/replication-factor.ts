@@ -18,7 +18,10 @@ export interface ReplicationFactorInput {
   before: number;
 }
 
-/** Returns the desired replication factor. Removing workers never lowers the default. */
+/**
+ * Returns the configured replication factor. If none is configured, returns the number of workers, up to
+ * three. That default does not decrease when workers are removed.
+ */
 export function desiredReplicationFactor({ chosen, workers, before }: ReplicationFactorInput): number {
   return chosen ?? Math.max(1, Math.min(safeReplicationFactor, Math.max(workers, before)));
 }

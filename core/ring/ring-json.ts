@@ -21,7 +21,10 @@ export class RingJsonError extends Error {
 /** The document predates the oldest supported data format. It is intact and must not be replaced. */
 export class ObsoleteRingError extends RingJsonError {}
 
-/** The `formatVersion` of a stored document exceeds its data format by this amount. */
+/**
+ * Difference between the `formatVersion` in the stored JSON document and the data format number used in
+ * memory. The stored value is higher.
+ */
 const documentFormatOffset = 1;
 const membersMax = 1_024;
 const partitionsMax = 65_536;

@@ -20,8 +20,8 @@ export interface RingMetadata {
    */
   life: string;
   /**
-   * Threshold for detecting leftover disks: a replica that last synced at or below this epoch belongs to an
-   * earlier cluster. It is 0 (no threshold) if the ring configuration was recovered from the workers.
+   * The highest epoch that predates this cluster. A replica that last synced in this epoch or earlier is left
+   * over from another cluster. 0 (unknown) if the ring configuration was recovered from the workers.
    */
   epochsAbove: number;
   /** IDs of the deployments (installations) in which this cluster has run, ending with the current one. */

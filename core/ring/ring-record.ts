@@ -1,11 +1,12 @@
 /**
- * The ring configuration. A partition's configuration takes effect only through a compare-and-swap on this
- * record.
+ * The ring configuration: the cluster's workers, and the primary, voters and learners of each partition. A
+ * change takes effect only through a compare-and-swap on this record.
  *
- * It contains only activated configurations. `epochCounter` and each partition's `attempt` record the epoch
- * allocations that precede activation. `members` holds worker addresses and nothing about their disks. The
- * identities that matter for safety (store ID, boot count) are in each partition's own record, taken from the
- * reports of its own sync.
+ * A reconfiguration in progress appears only as a reserved epoch, in `epochCounter` and in the partition's
+ * `attempt`.
+ *
+ * `members` holds only worker addresses. The disk identities on which safety depends (store ID and boot
+ * count) are recorded per partition, as reported when that partition was synced.
  */
 import { minReleaseForFormat } from './data-format.js';
 
@@ -59,8 +60,8 @@ export interface RingRecord {
 }
 
 /**
- * Returns whether an administrator has confirmed the loss of a majority of the partition's disks. The
- * partition then has no configuration, and is reinitialized from the data of all its listed voters.
+ * Returns whether the partition is waiting to be reinitialized, because an administrator has confirmed the
+ * loss of most of its disks. Such a partition is in epoch 0, and its voters are the surviving replicas.
  */
 export function isDataLossConfirmed({ epoch, primary }: PartitionRecord): boolean {
   return epoch === 0 && primary.storeId !== '';

@@ -14,8 +14,8 @@ export type ClusterHealth =
 /** The backup status of the cluster. */
 export interface BackupSnapshot {
   /**
-   * `none` means that there is no backup and none is overdue. `unknown` means that the target has not been
-   * read yet.
+   * Overall backup health. `none` means that no backup exists yet and none is overdue. `unknown` means that
+   * the backup storage has not been read yet.
    */
   state: 'good' | 'late' | 'failed' | 'none' | 'unknown';
   /** A one-sentence message without a final period. */
@@ -128,7 +128,10 @@ export interface OperationSnapshot {
    * replicas are waiting to be rebuilt elsewhere.
    */
   kind: 'first' | 'failover' | 'move' | 'replace' | 'copy' | 'absence';
-  /** The target of the rebuild or the dead worker; '' if several workers are involved. */
+  /**
+   * The worker that the operation concerns: the one that receives a rebuilt replica, or the one that is down.
+   * '' if several workers are involved.
+   */
   worker: WorkerId;
   partitions: number;
   done: number;

@@ -28,8 +28,8 @@ export interface FailoverPlan {
 
 export interface FailoverState {
   /**
-   * Returns whether the partition's unfinished reconfiguration was started or taken over by this controller,
-   * which may then retry it without a grace period.
+   * Returns whether this controller is responsible for the partition's unfinished reconfiguration. If so, it
+   * may retry immediately instead of waiting for another controller to finish.
    */
   isOwnAttempt(partition: number, attempt: number): boolean;
   /** Returns whether the partition is in backoff after a recent failure. */
@@ -107,7 +107,10 @@ function failoverCause(
   return { reason: `its primary ${id} is not serving`, keepPrimary: !primary.diskFull };
 }
 
-/** Returns whether a later epoch than the partition's was allocated, or was promised by a live voter. */
+/**
+ * Returns whether a reconfiguration of the partition was started but not committed. That is the case if the
+ * ring has allocated a newer epoch for the partition, or a live voter has promised one.
+ */
 function hasUnfinishedReconfiguration(
   view: PlannerInput,
   partition: number,

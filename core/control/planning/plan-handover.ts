@@ -32,11 +32,10 @@ import { isEligibleForRole } from '../workers/worker-directory.js';
 export const maxConcurrentHandovers = 32;
 const balancingMovesMax = 8;
 /**
- * Delay between a primary reporting a full disk and the handover to another replica, in milliseconds.
+ * Time to wait after a primary reports a full disk before another replica is made primary, in milliseconds.
  *
- * Disks often fill up together but are reported one by one. Without the delay, a handover could start when no
- * replica can persist the new epoch. The partition would then have no primary, even for reads, until space is
- * freed.
+ * Disks often fill up together, but are reported one by one. If all are full, no replica can persist the new
+ * epoch, and the handover would leave the partition unavailable even for reads.
  */
 const diskFullMs = 1_000;
 /**

@@ -116,11 +116,11 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
 }
 
 /**
- * Plans the replacement of a lost voter when exactly half of a partition's voters are up, or returns null if
- * no replacement is possible.
+ * Plans the replacement of a lost voter when exactly half of a partition's voters are up. Returns null if no
+ * replacement is possible.
  *
- * Half of the voters cannot commit, but they overlap every majority and so have every committed write. A
- * single reconfiguration can therefore add a new voter and copy the data to it.
+ * The remaining half cannot commit writes. It does overlap every majority, so it has every committed write
+ * and can copy the data to a new voter.
  */
 export function planEmergencyReplacement(
   view: PlannerInput,
@@ -257,16 +257,16 @@ function replacementTask(
 }
 
 /**
- * Returns whether a voter may be added to the partition without removing one. That is the case below the
- * replication factor, and for a single voter, which needs a second one to hand over to.
+ * Returns whether a voter may be added to the partition without removing another. The limit is the
+ * replication factor, but at least two voters, so that a single replica can be moved to another worker.
  */
 function mayGrow(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.length < Math.max(2, view.record.replicationFactor);
 }
 
 /**
- * Returns whether a planned reconfiguration may start. It must neither remove the primary nor add more voters
- * than desired.
+ * Returns whether a planned change of voters may start. The change must not remove the primary, or raise the
+ * number of voters above the limit.
  */
 export function canStartReplacement(view: PlannerInput, task: ReconfigurationTask): boolean {
   const record = view.record.partitions[task.partition];

@@ -29,9 +29,9 @@ export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] 
 }
 
 /**
- * Plans the command that revokes the voting rights of a local store that is due for replacement, provided
- * that every partition has a quorum without it. The store is quarantined afterwards. At most one store is
- * selected, because revoking two at once could break a quorum.
+ * Plans the command that stops a worker from voting because its local store (its database files) must be
+ * replaced. Every partition must have a quorum without that worker. At most one worker is selected, because
+ * stopping two at once could break a quorum.
  */
 function planRevocation(view: PlannerInput): StorageCleanupCommand[] {
   const worker = view.workers
@@ -88,11 +88,10 @@ function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
 }
 
 /**
- * Plans the deletion of a worker's oldest quarantined local store when its disk is short of space.
+ * Plans the deletion of a worker's oldest quarantined database files when its disk is short of space.
  *
- * Every partition must have an in-sync quorum on other workers, because this worker's replicas may be blocked
- * by the lack of space. A store that may have the only copy of some data is never deleted. After a confirmed
- * data loss, no store is deleted.
+ * Every partition must have an in-sync quorum on other workers. Files that may be the only copy of some data
+ * are never deleted. Nothing is deleted once an administrator has confirmed a data loss.
  */
 function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
   const { id, storeId, runId, store } = worker;
@@ -109,8 +108,8 @@ function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): Clean
 }
 
 /**
- * Returns whether enough voters other than `without` are up and in sync with the current epoch (or a later
- * one) to overlap every majority. If so, these voters together have every committed write.
+ * Returns whether every committed write of the partition is available without the replica `without`. That
+ * requires enough other voters to overlap every majority, all up and synced in the current epoch or later.
  */
 function hasSyncedQuorumWithout(
   view: PlannerInput,

@@ -22,7 +22,10 @@ export interface PlannerInput {
   workers: WorkerDirectory;
   /** The desired placement, or null if no worker is eligible. */
   desired: readonly PartitionPlacement[] | null;
-  /** Whether another controller changed the ring recently, in which case optional changes are deferred. */
+  /**
+   * True if another controller changed the ring configuration recently. Rebalancing is then deferred, but
+   * failovers and the replacement of lost replicas are not.
+   */
   unsettled: boolean;
   /** Whether an administrator has ever confirmed a data loss in this cluster (see `unsafe-recovery.ts`). */
   hasLoss: boolean;
@@ -31,8 +34,8 @@ export interface PlannerInput {
   /** Returns whether the partition is being reconfigured. */
   isBusy(partition: number): boolean;
   /**
-   * Returns whether the partition is in the short grace period after a planned change, in which all replicas
-   * are up but not yet reported in sync.
+   * Returns whether the partition's replicas are all up, but have not yet been reported in sync since a
+   * recent handover or voter replacement.
    */
   isSettling(partition: number): boolean;
   /** Returns whether a reconfiguration has just finished and the primary's next report is still pending. */

@@ -14,7 +14,10 @@ import { canStartReplacement, planReplacements } from './plan-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 
 const replacementsMax = 8;
-/** How long optional changes are deferred after another controller has changed the ring. */
+/**
+ * Time for which rebalancing of replicas and primaries is deferred after another controller has changed the
+ * ring configuration, in milliseconds.
+ */
 const othersPauseMs = 5_000;
 
 export class Planner {

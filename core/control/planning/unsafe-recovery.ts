@@ -84,10 +84,10 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
 }
 
 /**
- * Returns the partitions for which unsafe recovery can be offered to an administrator.
+ * Returns the partitions that an administrator can recover by confirming a data loss.
  *
- * Recovering from a stale disk restores that disk's vote in all partitions. A stale disk that is also a voter
- * of an unaffected partition is therefore not used, even if that leaves a partition unrecoverable.
+ * A recovery can use a disk that was rolled back, but doing so lets that disk vote again in all its
+ * partitions. Such a disk is therefore not used if it is also a voter of an unaffected partition.
  */
 function lostPartitions(view: PlannerInput): LostPartition[] {
   const { partitions } = view.record;
@@ -164,10 +164,7 @@ interface Survivor extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
   distrustReason: string;
 }
 
-/**
- * Comparator that sorts replicas most up-to-date first, by `syncedEpoch` and then `lastSeq`. A replica that
- * sorts earlier has all committed entries of those that sort later.
- */
+/** Comparator that sorts the most up-to-date replica first: by highest synced epoch, then by longest log. */
 function byContent(a: Survivor, b: Survivor): number {
   return b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq;
 }
@@ -239,11 +236,11 @@ export function dataLossToken(
 }
 
 /**
- * Returns a ring configuration in which the lost partitions are reinitialized, or null if any of them has
- * changed since the confirmation token was computed.
+ * Returns a ring configuration in which the partitions with confirmed data loss are reset to epoch 0, with
+ * the surviving replicas as voters. Returns null if any of them has changed since the loss was detected.
  *
- * The token is stored as the primary's `storeId`, which distinguishes a reinitialized partition from a new
- * one.
+ * The confirmation token is stored in the primary's `storeId` field, to distinguish a reset partition from a
+ * new one.
  */
 export function applyConfirmedDataLoss(
   record: RingRecord,

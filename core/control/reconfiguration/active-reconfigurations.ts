@@ -26,14 +26,17 @@ export class ActiveReconfigurations {
     return this.batches.some((batch) => batch.isReconfiguring(partition));
   }
 
-  /** Returns whether a batch of handovers or voter replacements may start. Only one of each kind runs. */
+  /**
+   * Returns whether a batch of primary handovers (`move`) or voter replacements (`replace`) may start. At
+   * most one batch of each kind runs at a time.
+   */
   canBegin(kind: 'move' | 'replace'): boolean {
     return this.batches.length < maxConcurrentBatches && !this.batches.some((batch) => batch.kind === kind);
   }
 
   /**
-   * Returns whether handovers and voter replacements must wait for a recent failover, with which they would
-   * compete for ring updates and for the workers' CPU time. They never wait longer than `waitMsMax`.
+   * Returns whether handovers and voter replacements must be postponed so that they do not slow down a
+   * recently started failover. They are postponed for at most `waitMsMax`.
    *
    * @param plannedAt - Time at which the planner last looked for handovers and replacements.
    */

@@ -10,8 +10,8 @@ import { sameConfiguration, type PartitionReconfiguration } from './partition-re
 type BootCountLookup = (worker: WorkerId) => number;
 
 /**
- * Returns whether the partition still has the configuration for which its reconfiguration was planned. A task
- * that selects new initial voters only requires that the partition has never been configured.
+ * Returns whether a partition is unchanged since its reconfiguration was planned. For a task that assigns the
+ * partition's initial voters, it is enough that the partition is still in epoch 0.
  */
 export function isPlannedConfigurationCurrent(
   item: PartitionReconfiguration,
@@ -22,9 +22,8 @@ export function isPlannedConfigurationCurrent(
 }
 
 /**
- * Returns a ring configuration that records `epoch` as allocated, both in the epoch counter and as the
- * pending reconfiguration of each given partition. Partitions that have changed since planning are skipped.
- * Returns null if all of them have changed.
+ * Returns a copy of the ring configuration in which `epoch` is reserved for reconfiguring the given
+ * partitions. Partitions that have changed since planning are skipped. Returns null if all are skipped.
  */
 export function withAllocatedEpoch(
   record: RingRecord,
@@ -85,8 +84,8 @@ export function withCommittedConfigurations(
 }
 
 /**
- * Mutation testing only (`boot-count-in-record` disabled): copies each worker's last reported boot count into
- * all partitions that it leads.
+ * Sets the boot count of each partition's primary to the latest value that its worker reported. This is
+ * deliberately unsafe, and runs only when a mutation test disables the rule `boot-count-in-record`.
  */
 function withReportedBootCounts(partitions: PartitionRecord[], bootCountOf: BootCountLookup) {
   return partitions.map((partition) => {

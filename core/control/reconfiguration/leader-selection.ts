@@ -113,7 +113,8 @@ function hasLostData(response: FenceResponse, input: LeaderSelectionInput): bool
 }
 
 /**
- * Describes the data loss detected on the responding store. Returns '' if there is none or it was confirmed.
+ * Checks whether a voter's disk was rolled back or has lost acknowledged writes, and returns a description of
+ * the problem. Returns '' if there is none, or if an administrator has already confirmed the data loss.
  */
 function describeDataLoss(response: FenceResponse, { responses, record }: LeaderSelectionInput): string {
   if (isDataLossConfirmed(record)) return '';
@@ -146,9 +147,9 @@ function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): 
 }
 
 /**
- * Returns whether the responding voter has lost log entries that a peer saw it acknowledge. On a correct
- * disk, (`syncedEpoch`, `lastSeq`) never falls below an acknowledged position, because the log is truncated
- * only when the synced epoch increases.
+ * Returns whether a voter has lost log entries that a peer saw it acknowledge. A correct replica truncates
+ * its log only when it enters a new epoch. Its (`syncedEpoch`, `lastSeq`) pair therefore never falls below an
+ * acknowledged position.
  */
 function hasLostAcks(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   const { syncedEpoch, lastSeq } = response;

@@ -23,7 +23,7 @@ export type ReconfigurationState =
 export interface PartitionReconfiguration {
   task: ReconfigurationTask;
   state: ReconfigurationState;
-  /** The configuration being replaced, as of the ring version that allocated the epoch. */
+  /** The partition's old configuration, as it was when the new epoch was allocated. */
   base: PartitionRecord;
   responses: Map<WorkerId, FenceResponse>;
   /**
@@ -87,8 +87,8 @@ function sameIdentities(a: readonly ReplicaIdentity[], b: readonly ReplicaIdenti
 }
 
 /**
- * Returns the voters of the new configuration. If the replacement would remove the chosen leader, the voters
- * stay unchanged this time.
+ * Returns the partition's voters after the reconfiguration. A planned voter replacement is skipped if it
+ * would remove the newly chosen leader.
  */
 export function nextVoters(item: PartitionReconfiguration, chosen: ReplicaIdentity): ReplicaIdentity[] {
   const { task, base } = item;

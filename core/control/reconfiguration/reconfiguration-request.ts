@@ -24,12 +24,11 @@ export function buildPauseRequests(
 }
 
 /**
- * Builds the fence requests, which ask voters to promise a new epoch, for the voters that have not responded
+ * Builds a fence request, which asks a voter to promise a new epoch, for each voter that has not responded
  * yet.
  *
- * A voter is skipped until the controller has compared its previously promised epochs with the ring
- * configuration. Those epochs can reveal that the persisted ring is outdated, and the new promise would
- * overwrite them.
+ * A voter is skipped until the controller has checked the epochs that it promised earlier. They can reveal
+ * that the persisted ring configuration is outdated, and the new promise would overwrite that evidence.
  */
 export function buildFenceRequests(
   items: readonly PartitionReconfiguration[],

@@ -219,7 +219,10 @@ export class Reconfiguration {
     this.tick(now);
   }
 
-  /** Chooses a leader once all live voters have responded, or a quorum has and the others are late. */
+  /**
+   * Chooses a leader for each partition whose voters have responded to the fence request. Once a quorum has
+   * responded, voters that are down or late are not awaited.
+   */
   private chooseReady(now: number): void {
     for (const item of this.inState('fencing')) {
       const counted = eligibleFenceResponses(this.selectionInput(item));
@@ -401,7 +404,10 @@ export class Reconfiguration {
     this.dependencies.taskEnded({ task, done: false, achieved: false, ...ending }, now);
   }
 
-  /** Mutation testing only (`one-leader-per-epoch` disabled): reuses the epoch to choose another leader. */
+  /**
+   * Restarts leader selection within the same epoch, and returns whether it did. This is deliberately unsafe,
+   * and happens only when a mutation test disables the rule `one-leader-per-epoch`.
+   */
   private choosesAgain(item: PartitionReconfiguration, now: number): boolean {
     if (isRuleEnabled('one-leader-per-epoch') || item.state !== 'syncing' || item.chosen === null)
       return false;

@@ -2,13 +2,12 @@
  * Derives epoch numbers from the wall clock, so that epochs and key versions are never reused after a
  * restore.
  *
- * If the entire cluster is rolled back to an earlier state, nothing records which epochs were used since. To
- * stay above them, a controller starts counting at the current clock value, and allocates epochs no faster
- * than the clock advances.
+ * A cluster that is rolled back has no record of the epochs that it used in the meantime. To stay above them,
+ * a controller converts the current time to an epoch number and starts counting there. It then allocates
+ * epochs no faster than the clock advances.
  *
- * If the clock is more than `maxEpochsAheadOfClock` behind the epoch counter, the controller adds a multiple
- * of `epochWrapSize` to the clock value instead of waiting. If the clock was never set, epochs simply
- * increase by one.
+ * If the clock is far behind the stored epoch counter, a fixed offset is added to the clock (see
+ * `initialEpochCounter`). If the clock was never set, epochs simply increase by one.
  */
 import {
   wallClockToEpoch,
@@ -21,8 +20,8 @@ import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
- * Maximum number of epochs by which failovers may advance the epoch counter beyond the value derived from the
- * wall clock. Handovers and voter replacements have the lower limit `plannedLeadMax`.
+ * Maximum number of epochs that failovers may allocate ahead of the clock, which advances by 16 epochs per
+ * second. Planned reconfigurations have the lower limit `plannedLeadMax`.
  */
 export const maxEpochsAheadOfClock = 1_024;
 const plannedLeadMax = epochsPerSecond;
@@ -35,9 +34,11 @@ export const maxUnobservedEpochs = 64;
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
 /**
- * Returns the value at which a controller starts counting epochs. It is derived from the wall clock, and is
- * never less than `least`. If the clock value is more than `behindMax` below `least`, multiples of
- * `epochWrapSize` are added until it no longer is.
+ * Returns the value at which a controller starts counting epochs: the wall-clock time converted to an epoch
+ * number, but at least `least`.
+ *
+ * If that number is more than `behindMax` below `least`, the clock is assumed to be behind. The number is
+ * then raised in steps of `epochWrapSize`, so that epochs still grow with time.
  */
 export function initialEpochCounter(least: number, wall: number, behindMax: number): number {
   const clock = wallClockToEpoch(wall);
@@ -101,8 +102,9 @@ export class EpochClock {
   }
 
   /**
-   * Returns the version and epoch counter for a new or recovered ring configuration, both above the highest
-   * values in `seen`. The epoch counter may jump by `epochWrapSize`, so call `restart` afterwards.
+   * Returns the version and epoch counter for a new or recovered ring configuration. Both exceed the highest
+   * values that workers have reported (`seen`). Call `restart` afterwards, because the epoch counter may jump
+   * far ahead.
    */
   countersAbove(seen: Counters): Counters {
     const above = (highest: number) =>
@@ -111,18 +113,18 @@ export class EpochClock {
   }
 
   /**
-   * Returns whether this controller skipped `epoch` when it advanced the epoch counter to the clock value. A
-   * worker can have promised such an epoch only under a newer ring configuration, which proves that the
-   * persisted one is outdated.
+   * Returns whether `epoch` is one of the numbers that this controller skipped when it advanced the epoch
+   * counter to the current time. If a worker has promised such an epoch, the persisted ring configuration is
+   * outdated.
    */
   isSkipped(epoch: number): boolean {
     return this.start !== null && epoch > this.start.from && epoch <= this.start.epoch;
   }
 
   /**
-   * Returns whether an epoch or version that a worker reports is plausible, so that one faulty worker cannot
-   * raise all counters. If several workers report implausible values, they are accepted, because the
-   * controller's own clock may be wrong.
+   * Returns whether the highest epoch or ring version that a worker reports should be accepted. A value far
+   * above the known ones is rejected, so that one faulty worker cannot raise the counters. It is accepted
+   * once several workers report such values, because the controller's clock may be wrong.
    */
   isPlausible(worker: WorkerId, highest: number, known: Counters | null): boolean {
     const counted = known === null ? 0 : Math.max(known.version, known.epochCounter);

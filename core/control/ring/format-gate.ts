@@ -45,8 +45,8 @@ function isUnable(worker: WorkerRecord): boolean {
 
 export class FormatGate {
   /**
-   * Time since which no worker has reported that it lacks support for the latest data format. Null while any
-   * worker reports that.
+   * Start of the current period in which no worker is known to lack support for the latest data format. Null
+   * while any worker reports that it cannot read that format.
    */
   private supportedSince: number | null = null;
 

@@ -96,8 +96,9 @@ export function replicaHostingWorkers(record: RingRecord): Set<WorkerId> {
 }
 
 /**
- * Mutation testing only (`registration-keeps-identities` disabled): a worker that registers with a different
- * local store takes over the old store's votes.
+ * Returns a ring configuration in which a worker's new disk inherits the votes of its old disk, or null if
+ * nothing changes. This is deliberately unsafe, and runs only when a mutation test disables the rule
+ * `registration-keeps-identities`.
  */
 function withReportedStores(record: RingRecord, workers: WorkerDirectory): RingRecord | null {
   const refreshed = <T extends { id: WorkerId; storeId: string }>(identity: T): T => {

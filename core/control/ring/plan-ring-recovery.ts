@@ -60,8 +60,8 @@ export interface RingRecoveryInput {
   expected: readonly WorkerId[];
   home: string;
   /**
-   * The outdated ring configuration found in the ring store, or null if the store is empty. A controller may
-   * have made changes based on it.
+   * The persisted ring configuration that was found to be outdated, or null if none is persisted. A
+   * controller may have made changes based on it.
    */
   outdated: RingRecord | null;
 }
@@ -77,8 +77,8 @@ export interface RingRecoveryPlan {
    */
   homes: string[];
   /**
-   * Responses of the workers whose local stores belong to the selected ring configuration, and of those that
-   * have stored no ring configuration.
+   * Responses of the workers that count as part of the recovered cluster: their data belongs to the selected
+   * ring configuration, or they have stored no ring configuration.
    */
   holders: readonly RingRecoveryResponse[];
   /**
@@ -180,11 +180,12 @@ function listUncertainPartitions(
 }
 
 /**
- * Returns whether ring recovery can be sure that the partition's voters are still on the same workers,
- * because no other worker has promised a later epoch.
+ * Returns whether the partition's voters are certain to be on the same workers as in the recovered ring
+ * configuration. A new voter must first promise a later epoch, so it is enough that no other worker has done
+ * so.
  *
- * This is safe even if a voter has since rejoined with a new disk. The next leader selection then needs all
- * other voters, and they overlap every majority that included the new disk.
+ * A voter may have rejoined with a new disk since. That is safe: the next leader selection then needs all
+ * other voters, which overlap every majority that included the new disk.
  */
 function hasKeptItsVoters(
   { voters }: PartitionRecord,
@@ -197,8 +198,8 @@ function hasKeptItsVoters(
 }
 
 /**
- * Returns whether the partition cannot have had a later configuration, because no replica has synced in a
- * later epoch and at most one disk is missing. A stale or wiped disk counts as missing.
+ * Returns whether a later configuration of the partition is ruled out by the workers' logs. That requires
+ * that no replica has synced in a later epoch, and that at most one disk is missing, rolled back or wiped.
  */
 function hasNoLaterSync(
   { epoch, voters }: PartitionRecord,

@@ -53,8 +53,9 @@ const requestIntervalMs = 1_000;
 /** Tolerance by which the controller's clock may be behind the backup's completion time. */
 const clockSlackMs = 60_000;
 /**
- * Number of epochs that correspond to one day of wall-clock time. A restore that began more than a day ago is
- * started over with a new epoch, because the original cluster may have used higher epochs since.
+ * Amount by which epoch numbers grow in one day, since they are derived from the wall clock. A restore that
+ * began more than a day ago is restarted with a new epoch, because the original cluster may have used higher
+ * epochs since.
  */
 const epochsPerDay = 86_400 * epochsPerSecond;
 

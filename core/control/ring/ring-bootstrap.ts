@@ -120,9 +120,9 @@ export function buildInitialRing(
 }
 
 /**
- * Returns the epoch threshold for detecting leftover disks in a new or restored cluster: a replica that last
- * synced at or below it belongs to an earlier cluster. Returns 0 (no threshold) for a ring configuration that
- * was recovered from the workers.
+ * Returns the highest epoch that predates a new or restored cluster. A replica that last synced in this epoch
+ * or earlier is left over from another cluster. Returns 0 (unknown) for a ring configuration that was
+ * recovered from the workers.
  */
 export function staleEpochThreshold({ epochCounter, partitions }: RingRecord): number {
   const isNew = partitions.every(({ attempt }) => attempt === 0);

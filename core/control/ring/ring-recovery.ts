@@ -38,8 +38,8 @@ export interface RingRecoveryOptions {
 interface WorkerResponse extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
   highestEpoch: number;
   /**
-   * Number of full replica reports that the worker had sent before this response. Recovery waits for one
-   * more, because earlier reports may have outdated promised epochs.
+   * Number of full replica reports that the worker had sent when this response arrived. Recovery waits for
+   * the next report, because the earlier ones may be outdated.
    */
   reportsBefore: number;
   replicas: RingRecoveryResponse['replicas'] | null;
@@ -118,8 +118,9 @@ export class RingRecovery {
   }
 
   /**
-   * Converts a worker's response to a one-element array of `RingRecoveryResponse`. Returns an empty array if
-   * the worker has not yet reported its local store and replicas.
+   * Combines a worker's stored ring configuration with its reported state, as input for ring recovery.
+   * Returns an array for use with `flatMap`: it has one element, or none if the worker's reports are
+   * incomplete.
    */
   private holderOf({ id, storeId, ring, replicas }: WorkerResponse): RingRecoveryResponse[] {
     const worker = this.workers.get(id);
@@ -134,8 +135,8 @@ export class RingRecovery {
   }
 
   /**
-   * Copies the worker's reported replica states into its recovery response, once. Epochs that the worker
-   * promises later are irrelevant, because no reconfiguration can commit while the persisted ring is missing.
+   * Copies the worker's replica states into its recovery response, once it has sent a new full report. Later
+   * changes are irrelevant, because no reconfiguration can commit while the persisted ring is missing.
    */
   private takeReplicas(response: WorkerResponse): void {
     const worker = this.workers.get(response.id);
@@ -181,8 +182,8 @@ export class RingRecovery {
 }
 
 /**
- * Returns whether an epoch is below the absolute upper bound, which is the only check possible without a ring
- * configuration.
+ * Returns whether an epoch is below the absolute maximum. Stricter checks need a ring configuration, which is
+ * missing during recovery.
  */
 function isInRange(epoch: number): boolean {
   return isEpochInRange(epoch, 0, 0);

@@ -49,9 +49,9 @@ type RingMetadataProvider = Pick<
 
 const loadRetryMs = 250;
 /**
- * Upper limit of the factor by which the timeouts for reading and writing the persisted ring are multiplied.
- * Each timeout doubles the factor, and each timely update reduces it slightly. The controller thus adapts to
- * slow storage instead of repeating updates that did succeed.
+ * Maximum multiplier of the timeouts for reading and writing the persisted ring configuration. The multiplier
+ * doubles after each timeout and shrinks slightly after each timely update, so that the controller adapts to
+ * slow storage.
  */
 const timeoutFactorMax = 4;
 const timeoutFactorKept = 0.8;
@@ -91,13 +91,14 @@ export class RingUpdater {
   /** The highest ring version and promised epoch that any worker has reported. */
   readonly seen = { version: 0, epoch: 0 };
   /**
-   * The highest ring version and promised epoch that trusted workers have reported, and the worker that last
-   * raised them. Values above those of the persisted ring show that it is outdated.
+   * The highest ring version and promised epoch that trusted workers have reported. If either exceeds that of
+   * the persisted ring configuration, the latter is outdated. `worker` is the last worker to report a higher
+   * value.
    */
   private readonly evidence = { version: 0, epoch: 0, worker: '' };
   /**
-   * ID of a worker that has promised an epoch that this controller skipped, which proves that the persisted
-   * ring is outdated. '' if there is no such worker.
+   * ID of a worker whose promised epoch proves that the persisted ring configuration is outdated (see
+   * `EpochClock.isSkipped`), or '' if there is none.
    */
   private promisedSkipped = '';
   /**
@@ -156,7 +157,10 @@ export class RingUpdater {
     this.startSwap(this.revision, record, [], now);
   }
 
-  /** Compares the worker's known ring version and promises with the ring. */
+  /**
+   * Checks whether a worker's reported ring version or promised epochs show that the persisted ring
+   * configuration is outdated.
+   */
   observeReplicas(worker: WorkerRecord, now: number): void {
     const isProof = this.observePromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
     if (isProof && worker.complete) this.compared(worker);
@@ -168,16 +172,16 @@ export class RingUpdater {
   }
 
   /**
-   * Treats the persisted ring as current without confirmation from a worker. Call it when an administrator
-   * has confirmed the loss of all disks that could have a newer one.
+   * Treats the persisted ring configuration as up to date, although no worker has confirmed that. Call it
+   * when an administrator has confirmed the loss of all disks that could have a newer configuration.
    */
   assumeLatest(): void {
     this.hasEvidence = true;
   }
 
   /**
-   * Records the highest epoch that a worker has promised. An epoch above the ring's epoch counter is ignored
-   * until the worker has sent a heartbeat, because the worker could belong to a clone of the cluster.
+   * Records the highest epoch that a worker has promised. If the worker has sent no heartbeat yet, it may
+   * belong to a clone of the cluster, so an epoch that this cluster has not allocated is ignored.
    */
   observeHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
     if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
@@ -185,10 +189,11 @@ export class RingUpdater {
   }
 
   /**
-   * Records a worker's ring version and promises, and rereads the ring if they are ahead of it.
+   * Records a worker's ring version and promised epochs. If they are newer than the cached ring
+   * configuration, the persisted one is read again.
    *
    * @param version - The worker's ring version, or 0 if it was not reported.
-   * @returns Whether the report can serve as evidence that the persisted ring is outdated.
+   * @returns Whether the report is trustworthy enough to decide if the persisted ring is outdated.
    */
   observePromises(
     worker: WorkerRecord,

@@ -1,9 +1,9 @@
 /**
- * Unsafe ring recovery. It applies when the persisted ring is gone, together with the disks that could prove
- * that the latest ring among the workers is really the latest.
+ * Recovers a lost ring configuration at the risk of losing data.
  *
- * If those disks cannot be recovered, an administrator can confirm the data loss. That ring is then treated
- * as the latest, and partitions that may have had a later configuration are reinitialized from the remaining
+ * Normally, a lost ring configuration is recovered from the workers' copies. If too many disks are also
+ * missing, the newest remaining copy may be outdated. An administrator can then confirm the data loss, and
+ * that copy is used anyway. Partitions whose configuration is in doubt are reinitialized from the remaining
  * disks. All other partitions stay unchanged.
  */
 import { dataLossToken, type UnconfirmedDataLoss, type LostPartition } from '../planning/unsafe-recovery.js';
@@ -51,8 +51,8 @@ function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: Unsaf
 }
 
 /**
- * Selects the stores from which a partition is reinitialized, most up-to-date first. Returns null if none has
- * any of its data. The partition then stays unchanged, and is handled like any other that has lost its disks.
+ * Selects the surviving replicas from which a partition is reinitialized, most up-to-date first. Returns null
+ * if no replica has any data. Such a partition is left to the normal handling of lost disks.
  */
 function planPartitionRecovery(
   ring: RingRecord,

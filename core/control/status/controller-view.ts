@@ -26,7 +26,10 @@ export interface ControllerView {
    * The log archive uses it to keep the histories before and after a loss apart.
    */
   branch: number;
-  /** The planner input, or null if there is no usable ring. */
+  /**
+   * The cluster state on which the controller bases its decisions, or null if it has no usable ring
+   * configuration.
+   */
   view: PlannerInput | null;
   workers: WorkerDirectory;
   /** Reason why the controller has halted until an administrator intervenes, or '' if it is running. */

@@ -61,11 +61,11 @@ export class PartitionHealthTracker {
   }
 
   /**
-   * Returns why the partition is unavailable, or '' if it is available or may still be failing over.
+   * Returns why the partition is unavailable, or '' if it is available.
    *
-   * A partition can be unavailable although enough of its workers are up: no replica is eligible as primary,
-   * or the primary cannot reach a majority. Clients receive 503, so this is reported like a lost quorum,
-   * except during a normal failover, which finishes before an administrator could react.
+   * A partition can be unavailable although enough workers are up, for example if no replica is eligible as
+   * primary or the primary cannot reach a majority. Brief outages are not reported, because a normal failover
+   * finishes before an administrator could react.
    */
   unavailableReason(partition: number, now: number): string {
     const forMs = now - (this.unavailableSince.get(partition) ?? now);

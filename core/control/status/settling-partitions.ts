@@ -1,9 +1,9 @@
 /**
- * Tracks how long partitions have not been reported in sync although all their workers are up.
+ * Applies a short grace period before a partition is reported as under-replicated.
  *
- * Right after a planned change this only means that the new primary has not reported yet, or that the third
- * replica is a few messages behind, which is not worth reporting. After a replica was lost, the partition
- * really is under-replicated.
+ * After a handover or voter replacement, a healthy partition briefly appears out of sync: the new primary has
+ * not reported yet, or a follower is a few messages behind. There is no grace period if the partition has
+ * lost a replica.
  */
 import {
   isReplicaCorrupt,

@@ -1,8 +1,10 @@
 /**
- * Tracks the latest boot and log position of every local store, in order to detect a disk that was rolled
- * back to an earlier state. This is also persisted in the ring metadata, for the next controller. A store may
- * vote only after a controller that has read the ring since the store was opened has checked it against this
- * state.
+ * Detects worker disks that were rolled back to an earlier state, by tracking the latest boot (process start)
+ * and write position of each local store (a worker's database files). This state is persisted with the ring
+ * configuration, so that the next controller has it too.
+ *
+ * After a worker starts, the controller rereads the persisted state, checks the local store against it, and
+ * only then allows the worker to vote.
  */
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { EffectEmitter } from '../control-event.js';
@@ -156,9 +158,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Verifies the local stores that may not vote yet, and sends each worker the result for its store.
+   * Checks the disks of workers that are waiting for permission to vote, and sends each worker its result.
    *
-   * @param readAt - Start time of the last read or update that showed `record` to be the persisted ring.
+   * @param readAt - Time at which `record` was last known to match the persisted ring configuration.
    */
   compare(record: RingRecord, readAt: number): void {
     this.trustSurvivors(record);
@@ -222,8 +224,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether a worker's local store is left over from another cluster: this cluster does not know it,
-   * and it either predates the cluster or has a newer ring version.
+   * Returns whether a worker's data is left over from another cluster. That requires a local store that this
+   * cluster does not know. The store must also be older than this cluster, or have a higher ring version than
+   * this cluster.
    */
   private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerRecord, record: RingRecord): boolean {
     const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
@@ -245,8 +248,8 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether this cluster runs or has run in the deployment with this ID. Returns true for every ID if
-   * the ring metadata, which lists those deployments, was lost.
+   * Returns whether `home` is the ID of a deployment (installation) in which this cluster runs or has run. If
+   * the list of those deployments was lost, every ID is accepted.
    */
   private isOwnDeployment(home: string): boolean {
     if (!this.knowsDeployments || !isRuleEnabled('vote-needs-known-deployment')) return true;
@@ -254,9 +257,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether a worker's reports may be used to decide that the persisted ring is outdated. That
-   * requires that the ring lists the worker's local store, and that no clone of the cluster has used that
-   * store.
+   * Returns whether a worker's reports can be trusted to show that the persisted ring configuration is
+   * outdated. The worker's local store must host a replica of this cluster, and must not have been used by a
+   * clone.
    */
   isEvidence({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
@@ -278,9 +281,9 @@ export class LocalStoreRegistry {
 }
 
 /**
- * Returns whether the voters have confirmed that the ring configuration is the latest. For every partition, a
- * quorum of voters must have had their promised epochs checked against it. If a newer configuration existed,
- * one of these voters would have revealed it.
+ * Returns whether the ring configuration is known to be the latest. That is the case if a quorum of each
+ * partition's voters has been checked for newer promised epochs. If a newer configuration existed, one of
+ * these voters would have revealed it.
  */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {

@@ -28,7 +28,10 @@ export interface WorkerRecord {
   access: { version: number; hash: string } | null;
   /** Time at which the access policy was last sent to the worker's current process. */
   accessSentAt: number;
-  /** The kinds of configuration that the worker rejects, as last reported by this boot. */
+  /**
+   * The kinds of configuration (such as the access policy) that the worker's current process reports as
+   * rejected.
+   */
   rejectedConfiguration: readonly ConfigurationKind[];
   /** Whether the worker has reported all its replicas since it last started. */
   complete: boolean;
@@ -46,8 +49,8 @@ export interface WorkerRecord {
   /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
   peersAt: number;
   /**
-   * The worker's latest report about its local store, and the time of the first such report since it started.
-   * Null if there has been none.
+   * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
+   * time of the first such report from the worker's current process.
    */
   store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null;
   /** Reason why the store is not trusted and will not get a vote, or '' if there is none. */
@@ -67,8 +70,8 @@ export interface WorkerRecord {
   /** Time at which the worker was declared dead, or null if it is not dead. */
   deadAt: number | null;
   /**
-   * Whether the worker had reported to this controller before it was declared dead. If not, it may simply not
-   * have started yet.
+   * True if the worker was declared dead after it had been in contact with this controller. A dead worker
+   * that was never in contact may simply not have started yet.
    */
   missed: boolean;
   /** Evidence on which the worker was declared dead: a refused connection, or probe timeouts. */
@@ -245,7 +248,10 @@ export function arePromisesChecked(worker: WorkerRecord | undefined, { storeId }
   return worker?.storeId === storeId && worker.compared;
 }
 
-/** Returns whether the worker can take on a role: it is alive, is staying and has free disk space. */
+/**
+ * Returns whether the worker may be given new replicas or primaries: it is alive, is not being restarted or
+ * removed, and has free disk space.
+ */
 export function isEligibleForRole(worker: WorkerRecord | undefined): boolean {
   if (worker?.liveness !== 'alive') return false;
   return !worker.leaving && !worker.diskFull && worker.expected?.desiredState === 'stay';
@@ -259,7 +265,10 @@ export function isWorkerStable(worker: WorkerRecord): boolean {
   return isEligibleForRole(worker) && worker.complete;
 }
 
-/** Returns whether the worker's store has been checked against the known state and may vote. */
+/**
+ * Returns whether a controller has verified the worker's disk (for example, that it was not rolled back), so
+ * that the worker may vote.
+ */
 export function isLocalStoreVerified({ store, distrustReason }: WorkerRecord): boolean {
   return distrustReason === '' && store?.report.votes === true;
 }

@@ -86,9 +86,11 @@ const fence = struct({
 });
 
 /**
- * Commands the worker to lead these partitions in `epoch` and to sync a majority of `voters` with its log.
- * Each item contains the log state on which the controller based its choice, and a replica whose log has
- * changed since rejects the item. The leader serves no requests until the ring lists it as primary.
+ * Controller command that makes a worker the leader of the listed partitions in `epoch`. The leader syncs a
+ * majority of `voters` with its log, and serves clients only once the ring lists it as primary.
+ *
+ * Each item contains the log position for which the controller chose this leader. The worker rejects the item
+ * if its log has changed since.
  */
 const lead = struct({
   requestId: positionCodec,
@@ -135,9 +137,9 @@ const compared = struct({
  */
 const quarantine = struct({ storeId: identifierCodec, runId: identifierCodec, reason: ascii(256) });
 /**
- * Commands the worker to delete these replicas. Sent only when the configuration of `epoch` excludes the
- * replica and a quorum of its voters is in sync. The worker does not act on an epoch that it has not seen
- * yet.
+ * Controller command to delete a worker's replicas of the listed partitions. It is sent only after the
+ * configuration of `epoch` has removed the replica and has an in-sync quorum. The worker ignores an item
+ * until it has received that configuration.
  */
 const remove = struct({
   storeId: identifierCodec,
@@ -152,9 +154,9 @@ const remove = struct({
 const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
 
 /**
- * Controller command that makes workers accept the listed boots (process starts) as the latest state of their
- * local stores, even though they have seen later boots. Sent after an administrator has confirmed that the
- * later data is lost.
+ * Controller command that makes workers trust the listed disks again although they were rolled back. Each
+ * item gives the boot (process start) and write position to accept as the disk's latest state. Sent after an
+ * administrator has confirmed the data loss.
  */
 const trustBoots = struct({
   stores: list(struct({ id: identifierCodec, ...bootFields, position: positionCodec }), 1_024),
@@ -201,11 +203,11 @@ export const replicaReportCodec = struct({
   lastSeq: positionCodec,
   commitSeq: positionCodec,
   appliedSeq: positionCodec,
-  /** True if the replica serves as primary in the epoch of the worker's ring. */
+  /** True if the replica is the serving primary, according to the worker's copy of the ring configuration. */
   serving: boolean,
   /**
-   * On a leader, the other voters and learners. `caughtUp` means that the replica is synced in the leader's
-   * epoch and has only a small lag.
+   * If the replica is a leader, the state of its followers and learners. `caughtUp` means that a follower is
+   * synced in the leader's epoch and has only a small lag.
    */
   followers: list(struct({ ...identityFields, caughtUp: boolean, lag: positionCodec }), 32),
   /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
@@ -238,7 +240,9 @@ const heartbeat = struct({
  */
 const store = struct({
   ...bootFields,
-  /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
+  /**
+   * ID of the deployment (installation) whose controller last verified this worker's data, or '' if none has.
+   */
   home: identifierCodec,
   /**
    * The write position of the local store. It only increases, so a lower value than previously reported
@@ -287,7 +291,8 @@ const fenced = struct({
 });
 
 /**
- * Reports the progress of a `lead` command. Sent whenever `synced` grows, and whenever the command is repeated.
+ * A new leader's report on its progress in syncing the voters. Sent whenever another voter is synced, and
+ * whenever the controller repeats the `lead` command.
  */
 const leading = struct({
   requestId: positionCodec,

@@ -24,8 +24,8 @@ export interface LogRangeRead {
 
 export type LogRangeOutcome =
   /**
-   * The leading entries that fit in `bytesMax`. This replica can serve the entries after `baseSeq` through
-   * `lastSeq`.
+   * `entries` is the first part of the requested range, limited to `bytesMax` bytes. The replica's log covers
+   * the positions in (`baseSeq`, `lastSeq`].
    */
   { type: 'found'; entries: readonly Entry[]; baseSeq: number; lastSeq: number } | NotApplied;
 
@@ -51,8 +51,7 @@ export const historyRequestCodec = struct({
   /** If set, only this version of the key is returned. */
   version: optionalVersionCodec,
   /**
-   * Used if `version` is null: the latest versions up to this log position are returned. 0 means no upper
-   * bound.
+   * Only versions at or before this log position are returned. 0 means no limit. Ignored if `version` is set.
    */
   throughSeq: positionCodec,
   limit: u32,
@@ -65,7 +64,10 @@ export const historyResponseCodec = struct({
   state: stringEnum(['found', 'gone', 'refused']),
   /** The versions of the key, latest first. */
   changes: list(change, changesMax),
-  /** The `throughSeq` for the next page of older changes, or 0 if this replica has none. */
+  /**
+   * The log position to send as `throughSeq` to fetch the next page of older versions, or 0 if this replica
+   * has no older ones.
+   */
   nextSeq: positionCodec,
   detail: detailTextCodec,
 });

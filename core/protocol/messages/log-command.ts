@@ -41,15 +41,16 @@ export type LogCommand =
   /** Promises an epoch, and creates the replica if it does not exist. Rejected below the current promise. */
   | { type: 'promise'; partition: number; epoch: number }
   /**
-   * Appends entries. Rejected unless `epoch` is the synced epoch, is not below the promise, and the first
-   * entry directly follows the log.
+   * Appends entries to a partition's log. The first entry must directly follow the last stored one. `epoch`
+   * must be the epoch in which the log was last synced, and no higher epoch may have been promised.
    */
   | { type: 'append'; partition: number; epoch: number; entries: Entry[] }
   /**
-   * Atomically makes the log match the leader's: truncates it after `cutTo`, appends `entries`, and sets the
-   * synced epoch and `epochStarts`. With `snapshot`, the log is emptied first and starts after `snapshot.atSeq`,
-   * which equals `cutTo`. Rejected below the promise. Without `snapshot`, `epoch` must be above the synced epoch,
-   * because a log is never truncated within its synced epoch.
+   * Atomically makes a log match the leader's: truncates it after `cutTo`, appends `entries`, and stores
+   * `epoch` and `epochStarts`. Rejected if a higher epoch was promised.
+   *
+   * With `snapshot`, the whole log is replaced, and starts after `snapshot.atSeq` (which equals `cutTo`).
+   * Without it, `epoch` must be new to this log, because a log is never truncated within an epoch.
    */
   | {
       type: 'sync';
@@ -67,11 +68,14 @@ export type LogCommand =
   | { type: 'note'; commits: { partition: number; seq: number; acks: AcknowledgedPosition[] }[] }
   /** Compacts the log up to and including `throughSeq`. */
   | { type: 'trim'; partition: number; throughSeq: number }
-  /** Deletes the replica but retains its promise. Rejected if the promise is above `recordEpoch`. */
+  /**
+   * Deletes a replica's log, but keeps its promised epoch. Rejected if that epoch is above `recordEpoch`, the
+   * epoch of the configuration that removed the replica.
+   */
   | { type: 'delete'; partition: number; recordEpoch: number }
   /**
-   * Discards a log in which a possibly acknowledged entry is corrupt. Empties the log like `delete`,
-   * regardless of the ring. Until the next `sync`, the replica counts as having lost its data.
+   * Discards a partition's log because an entry that may have been acknowledged is corrupt. The replica
+   * counts as having lost its data until the next `sync` command.
    */
   | { type: 'loseLog'; partition: number }
   /** Stores the latest ring configuration in its binary encoding. */

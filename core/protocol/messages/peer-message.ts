@@ -69,8 +69,8 @@ const append = struct({
 });
 
 /**
- * Acknowledges that all entries up to `durableSeq` are durable, and that the sender had promised no epoch
- * above `epoch` when it responded.
+ * A follower's acknowledgement that it has durably stored all entries up to `durableSeq`. It also confirms
+ * that the follower has promised no epoch above `epoch`.
  */
 const ack = struct({
   ...partitionEpoch,
@@ -84,7 +84,12 @@ const ack = struct({
   durableSeq: positionCodec,
 });
 
-/** Rejects an `append`. For `gap`, the leader resumes after `lastSeq`. For `busy`, it retries later. */
+/**
+ * A follower's rejection of an `append` message. The reasons are:
+ * - `promised`: the follower has promised a higher epoch.
+ * - `gap`: earlier entries are missing, so the leader resends from after `lastSeq`.
+ * - `busy`: the follower cannot accept entries now, so the leader retries later.
+ */
 const refusal = struct({
   ...partitionEpoch,
   round: positionCodec,
@@ -115,11 +120,11 @@ const report = struct({
 });
 
 /**
- * Message in which the leader sends one segment of its log to a replica that is being brought in sync.
+ * One segment of the leader's log, sent to a replica that is being brought in sync. The replica buffers the
+ * segments until the last one arrives, and then replaces its own entries after `cutTo` with them.
  *
- * The replica buffers the segments. After the last one, which carries `epochStarts`, it replaces its own
- * entries after `cutTo` with them. `snapshotNumber` identifies the snapshot that the entries follow, or is 0
- * if there is none.
+ * Only the last segment has `epochStarts`. `snapshotNumber` identifies the snapshot that precedes the
+ * entries, or is 0 if there is none.
  */
 const sync = struct({
   ...partitionEpoch,
@@ -133,8 +138,8 @@ const sync = struct({
 
 const releaseLeases = struct(partitionEpoch);
 /**
- * Message in which a replica that was removed from its partition asks the primary to confirm that it has all
- * of the replica's entries, before the replica is deleted.
+ * Request from a replica that is about to be deleted. It asks the primary how far their logs match, so that
+ * the deletion cannot lose committed entries.
  */
 const leftOut = struct({ ...partitionEpoch, epochStarts: epochStartsCodec, lastSeq: positionCodec });
 /**
@@ -214,8 +219,8 @@ const readReply = struct({
 });
 
 /**
- * Message that tells a peer which boot (process start) of its local store the sender last saw. If the peer
- * has no record of that boot, its disk was rolled back.
+ * Message that tells a peer the last of its boots (process starts) that the sender knows. If the peer has no
+ * record of that boot, its disk was rolled back.
  */
 const remembered = struct(bootFields);
 /** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
@@ -241,8 +246,8 @@ const disk = struct({ full: boolean });
 const trace = struct({ id: positionCodec, traceparent: shortTextCodec });
 
 /**
- * Reports the boots and position of the sender's local store. Sent at the start of a connection, and with a
- * heartbeat when the position has advanced. The receiver verifies it against its own records.
+ * Reports the sender's recent boots (process starts) and disk write position, so that the receiver can detect
+ * a rollback of the sender's disk. Sent on connecting, and with a heartbeat when the position has advanced.
  */
 const ownStore = struct({
   storeId: identifierCodec,
@@ -251,8 +256,8 @@ const ownStore = struct({
   runs: bootHistoryCodec,
 });
 /**
- * Message that tells a peer whether its local store matches what the sender last knew about it.
- * `distrustReason` describes the sign of a disk rollback, or is '' if there is none.
+ * Message that tells a peer the result of checking its disk for a rollback. `distrustReason` describes the
+ * evidence of a rollback, or is '' if there is none.
  */
 const compared = struct({ storeId: identifierCodec, runId: identifierCodec, distrustReason: shortTextCodec });
 

@@ -42,8 +42,8 @@ export interface RangeRead {
   bytesMax: number;
   consistency: Consistency;
   /**
-   * All partitions on which this same read runs in the current event loop iteration. It lets the table read
-   * their keys in one query.
+   * All partitions from which the same key range is being read in this event loop iteration. The storage
+   * layer uses this hint to read them with one query.
    */
   together?: readonly number[];
 }
@@ -61,8 +61,8 @@ export interface RangeRow {
 }
 
 /**
- * The ordered rows of a range, complete up to `next`. `next` is the position at which to resume, or null if
- * nothing remains. For a reverse read, it is the exclusive end of the remaining range.
+ * One page of a range read, with its rows in order. `next` is the key at which the read resumes, or null if
+ * nothing remains. For a reverse read, `next` is the exclusive upper bound of the remaining range.
  */
 export interface RangeChunk {
   rows: RangeRow[];

@@ -3,11 +3,11 @@ import type { PeerBoot, BootRecord } from '../messages/log-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
- * Prefix of the `distrustReason` in a worker's report on its local store. It means that the store must be
- * replaced, but keeps voting until the controller revokes its vote.
+ * Prefix with which a worker marks its `distrustReason` as non-urgent: its local store must be replaced, but
+ * keeps voting until the controller revokes its vote.
  *
- * It is part of the text because a released message cannot gain a field. A controller of release 0.2.0 treats
- * it like any other reason.
+ * A prefix is used because a released message format cannot gain a field. Controllers of release 0.2.0 give
+ * it no special meaning.
  */
 export const retiringPrefix = 'retiring: ';
 

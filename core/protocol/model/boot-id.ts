@@ -24,9 +24,9 @@ import { isRuleEnabled } from '../../safety-rules.js';
 export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
 
 /**
- * Capabilities that every supported release has. This release never checks them, but release 0.2.0 does. It
- * would send no store commands, peer requests, backup commands, access policy or partitions to a process that
- * omits them. Advertise them for as long as a rolling upgrade from 0.2.0 is supported.
+ * Capabilities that are advertised only for compatibility with release 0.2.0. Every supported release has
+ * them, but 0.2.0 still checks them before it sends commands or assigns partitions to a process. Keep them
+ * for as long as a rolling upgrade from 0.2.0 is supported.
  */
 const baselineCapabilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
 

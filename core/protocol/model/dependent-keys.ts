@@ -29,7 +29,10 @@ export function dependentsMarkerKey(owner: Uint8Array): Uint8Array {
   return dependentRecordKey(owner, noKey);
 }
 
-/** Returns the key range that contains an owner's marker, followed by the records of all its dependents. */
+/**
+ * Returns the range of internal keys that track the dependents of `owner` (the keys that are deleted together
+ * with it). The range has one marker key, followed by one key per dependent.
+ */
 export function dependentRecordRange(owner: Uint8Array): { start: Uint8Array; end: Uint8Array } {
   const end = dependentsMarkerKey(owner);
   end[end.length - 1] = 1;
@@ -48,7 +51,8 @@ export const allDependentRecordsRange: KeyRange = {
 };
 
 /**
- * Returns the keys that must be read to attach `key` to `owner`, other than the key and its expiry record.
+ * Returns the additional keys that a transaction must read to make `key` a dependent of `owner`, so that both
+ * are deleted together. The result excludes `key` and its expiry record.
  */
 export function keysToAttachDependent(key: Uint8Array, owner: Uint8Array): Uint8Array[] {
   return [owner, expiryRecordKey(owner), dependentsMarkerKey(owner), dependentsMarkerKey(key)];

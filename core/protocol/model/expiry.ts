@@ -68,8 +68,8 @@ export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
 }
 
 /**
- * Internal key that is deleted in order to write a log entry that only records the current time. Every log
- * entry needs at least one change, and deleting this key has no effect because it never exists.
+ * An internal key that never exists, so deleting it is a no-op. Every log entry needs at least one change,
+ * and an entry that only records the current time uses this deletion.
  */
 export const logClockKey = expiryIndexKey(0, new Uint8Array(0));
 

@@ -44,8 +44,8 @@ export function isScopedRecordId(recordId: string): boolean {
 }
 
 /**
- * Returns the part of an idempotency record's ID that is used for lookups: the hash of the idempotency key
- * and the data key. An ID that is a plain idempotency key is returned whole.
+ * Returns the lookup key of an idempotency record. For an ID built by `scopedRecordId`, that is its first
+ * hash, which covers the idempotency key and the data key. Any other ID is returned unchanged.
  */
 export function recordIdScope(recordId: string): string {
   return isScopedRecordId(recordId) ? recordId.slice(0, scopeLength) : recordId;

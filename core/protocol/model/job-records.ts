@@ -36,8 +36,8 @@ export const attemptsRetentionMs = 14 * 86_400_000;
 const attemptsKind = 0x61;
 
 /**
- * Returns the internal name under which the attempt count of an unclaimed job expires. No row has this name
- * as its key; only its expiry record exists, and that record stores the count.
+ * Returns the placeholder key whose expiry record stores the attempt count of an unclaimed job. The
+ * placeholder key itself is never written.
  */
 export function attemptsExpiryName(job: Uint8Array): Uint8Array {
   return buildInternalKey(attemptsKind, '', job);

@@ -20,8 +20,8 @@ const seqDigits = 16;
  */
 const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
 /**
- * Maximum length of a queue name, in bytes. It leaves space for the job number and the prefixes of a claim
- * record.
+ * Maximum length of a queue name, in bytes. It is shorter than the key limit, because job keys and the
+ * internal keys that track their claims are derived from the name.
  */
 export const maxQueueNameBytes = expiringKeyBytesMax - 2 * (seqDigits + 1);
 /**
@@ -45,8 +45,8 @@ export function keyStringToBytes(text: string): Uint8Array {
 }
 
 /**
- * Returns the internal name under which a job's claim expires. No row has this name as its key; only its
- * expiry record exists, and that record stores the claim.
+ * Returns the placeholder key whose expiry record stores a consumer's claim on a job. The placeholder key
+ * itself is never written.
  */
 export function claimExpiryName(job: Uint8Array): Uint8Array {
   return buildInternalKey(claimKind, '', job);
@@ -57,7 +57,7 @@ export function claimKey(job: Uint8Array): Uint8Array {
   return expiryRecordKey(claimExpiryName(job));
 }
 
-/** Returns the key of the job that a name from `claimExpiryName` refers to, or null for any other name. */
+/** Extracts the job's key from a key built by `claimExpiryName`. Returns null for any other key. */
 export function jobOfClaim(name: Uint8Array): Uint8Array | null {
   return name[0] === 0 && name[1] === claimKind ? name.subarray(2) : null;
 }
@@ -85,7 +85,7 @@ function numberedKey(queue: string, number: number): string {
   return queue + String(number).padStart(seqDigits, '0');
 }
 
-/** Returns the key range that contains the appended jobs of a queue with a number of at least `from`. */
+/** Returns the key range of the jobs in `queue` whose job number is `from` or higher. */
 export function jobRangeFrom(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
   const name = toKeyString(queue);
   return { start: keyStringToBytes(numberedKey(name, from)), end: keyStringToBytes(`${name}1`) };

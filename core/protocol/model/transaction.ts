@@ -27,8 +27,8 @@ export const transactionFormat = 2;
 /** Maximum number of conditions, of operations and of reads in one transaction. */
 export const transactionItemsMax = 1_000;
 /**
- * Allowance in a request beyond one value of the maximum size, for the key and for operations such as setting
- * a TTL.
+ * Number of bytes by which a transaction request may exceed the maximum value size. It leaves room for the
+ * key and for operations such as setting a TTL.
  */
 export const maxRequestOverheadBytes = 8 * 1024;
 /** Maximum total size of the values in a result, which must fit in one message. */
@@ -81,8 +81,9 @@ const operation = struct({
 
 const requestCodec = struct({
   /**
-   * `exists` states whether the key must exist in `version`, or in any version if that is null. A version with
-   * `exists: false` requires the `tx` capability.
+   * Preconditions of the transaction. Each requires that `key` exists, or that it does not, according to
+   * `exists`. If `version` is set, only that version counts as existing. Combining a version with `exists:
+   * false` requires a primary with the `tx` capability.
    */
   conditions: list(
     struct({ key: keyCodec, version: optionalVersionCodec, exists: boolean }),
@@ -174,9 +175,9 @@ export function observedKeys({ conditions, operations, reads }: Transaction): Ui
 }
 
 /**
- * Marks a transaction that was rejected because it both deletes a key and reads one of that key's dependent
- * keys. Its result has the outcome `noOwner` and this value in `numbers`. A separate outcome would be
- * clearer, but release 0.2.0 could not decode it.
+ * Error code for a transaction that deletes an owner key and also reads a key that would be deleted with that
+ * owner. The code is returned in the result's `numbers`, with the outcome `noOwner`, because release 0.2.0
+ * could not decode a new outcome.
  */
 export const readsDeletedDependentCode = 1;
 
@@ -191,8 +192,9 @@ export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Ar
 }
 
 /**
- * Returns whether an operation's key may be a claimed job, so that its claim record must be read. A key that
- * the transaction also writes gets a new, unclaimed version.
+ * Returns whether an operation may act on a consumer's claim on a job, in which case the claim record must be
+ * read. That applies to `release` and `defer`, and to an `expire` that is the transaction's only operation (a
+ * renewal).
  */
 function mayBeClaimed({ type }: TransactionOperation, operations: readonly TransactionOperation[]): boolean {
   return type === 'release' || type === 'defer' || (type === 'expire' && operations.length === 1);

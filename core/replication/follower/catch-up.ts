@@ -139,8 +139,8 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Returns the replica and its log sync in progress that a leader's message belongs to, or null if the
-   * message is stale.
+   * Looks up the log sync in progress to which a leader's message belongs. Returns the sync state and its
+   * replica, or null if the message is stale.
    */
   private receiverFor(from: WorkerId, message: PartitionEpoch): ActiveSync | null {
     const replica = this.context.replicas.get(message.partition);
@@ -190,9 +190,8 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Returns the log entries to keep when a snapshot replaces the table of a replica whose log is already in
-   * sync: those after the snapshot's position. Returns null if the snapshot is so old that they are no longer
-   * in memory.
+   * Returns the log entries that follow a snapshot, for a replica that replaces only its table. Returns null
+   * if the snapshot is so old that these entries are no longer in memory.
    */
   private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, buffered: Entry[]): Entry[] | null {
     return snapshot.atSeq >= replica.log.lastSeq ? buffered : replica.log.slice(snapshot.atSeq);
@@ -288,9 +287,8 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Starts a log sync within the replica's current epoch. A follower needs one if it lags so far that the
-   * leader has compacted the entries that it needs next. Returns null if the replica is in another epoch or
-   * busy.
+   * Starts syncing a follower's log without a change of epoch. This is needed when the leader has already
+   * compacted the entries that the follower lacks. Returns null if the replica is busy or in another epoch.
    */
   private receiverWithin(from: WorkerId, message: PartitionEpoch): ActiveSync | null {
     const replica = this.context.replicas.get(message.partition);

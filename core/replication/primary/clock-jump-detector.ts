@@ -17,8 +17,8 @@ import { dropLeases } from './read-lease.js';
 /** Drops read leases when the local clocks diverge from each other or fall behind a peer's clock. */
 export class ClockJumpDetector {
   /**
-   * Offset of the wall clock from the monotonic clock when leases were last dropped. Null before the first
-   * step.
+   * The wall clock minus the monotonic clock, in milliseconds, when read leases were last dropped. Null until
+   * the clocks are first compared.
    */
   private gapMs: number | null = null;
   /**

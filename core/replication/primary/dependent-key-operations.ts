@@ -90,8 +90,8 @@ export function attachDependent(key: Uint8Array, owner: Uint8Array, state: KeySt
 }
 
 /**
- * Returns the changes that delete a dependent key with its owner. The key is preserved if it has since been
- * overwritten without that owner.
+ * Returns the changes that delete `key` because its owner key is being deleted. If `key` has since been
+ * overwritten and no longer belongs to `owner`, only obsolete internal records are deleted.
  */
 export function deleteDependent(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] {
   const expiry = storedExpiry(key, state);

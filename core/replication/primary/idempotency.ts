@@ -24,8 +24,8 @@ export interface IdempotencyLookup {
   /** ID under which the write's idempotency record is stored (see `core/protocol/model/idempotency.ts`). */
   recordId: string;
   /**
-   * The stored idempotency record for this idempotency key and data key. If there is none, the record stored
-   * under the plain idempotency key, or null.
+   * The stored outcome of an earlier write with the same idempotency key, or null if there is none. A record
+   * for the same data key takes precedence over a partition-wide one.
    */
   reply: IdempotencyRecord | null;
 }

@@ -25,8 +25,8 @@ interface SyncJob {
   cutTo: number;
   snapshotNumber: number;
   /**
-   * The log position up to which entries must be sent. When the replica enters a new epoch, that includes all
-   * entries of earlier epochs.
+   * The last log position that this sync must send. If the replica is entering a new epoch, the position
+   * covers all entries of earlier epochs.
    */
   throughSeq: number;
   sentSeq: number;
@@ -107,9 +107,8 @@ export class LogReconciler {
   /**
    * Sends the next segment of log entries to a replica that is being brought in sync.
    *
-   * Once more than `maxSyncBytes` have been sent, the leader offers a snapshot instead, provided that its
-   * table is ahead of the replica. Otherwise a snapshot would not help, because it contains only applied
-   * entries, so the log is sent at one segment per tick.
+   * After `maxSyncBytes` have been sent, the leader offers a snapshot instead. If a snapshot would be no
+   * newer than the replica's log, the leader keeps sending entries, throttled to one segment per tick.
    *
    * @param paced - True if a tick has passed since the previous segment.
    */

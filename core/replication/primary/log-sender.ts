@@ -83,11 +83,10 @@ export class LogSender {
   }
 
   /**
-   * Sends the next log entries to a follower. If there are none and `empty` is set, sends an empty append as
-   * a heartbeat.
+   * Sends the next log entries to a follower. If there are none and `empty` is set, sends a heartbeat.
    *
-   * Entries are sent only after they were submitted to the local log, so that a leader that steps down can
-   * safely report the others as not applied.
+   * Only entries that were submitted to the local log are sent. A leader that steps down can therefore safely
+   * report all later entries as not applied.
    */
   private sendNext(replica: Replica, leader: Leader, progress: FollowerProgress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
@@ -146,8 +145,9 @@ export class LogSender {
   }
 
   /**
-   * Returns whether to request a read lease. A leader that the ring has not confirmed yet serves no reads,
-   * and if its reconfiguration fails, a lease would only delay the next fence.
+   * Returns whether the leader should request read leases from its followers. It does not until the ring
+   * confirms it as primary: it serves no reads before then, and a lease would delay the next leader change if
+   * its reconfiguration fails.
    */
   private wantsLease(replica: Replica, leader: Leader): boolean {
     if (!leader.active) return false;
@@ -236,8 +236,8 @@ export class LogSender {
   }
 
   /**
-   * Backs off from a follower that rejected entries as busy. Until the next lease renewal, it receives only
-   * empty appends at its acknowledged position.
+   * Stops sending entries to a follower that has rejected them as busy. The follower receives only heartbeats
+   * until the next read lease renewal.
    */
   private backOff(progress: FollowerProgress, leader: Leader): void {
     const { readLeaseRenewIntervalMs } = this.context.limits;
@@ -292,9 +292,9 @@ export class LogSender {
   }
 
   /**
-   * Offers a snapshot to a follower whose disk is full while the quorum does not need it. Such a follower
-   * receives no entries, not even deletes, so it cannot free space. A snapshot may fit if the partition has
-   * shrunk. No offer is made while this worker is sending any other snapshot.
+   * Offers a snapshot to a follower that receives no log entries because its disk is full. Such a follower
+   * misses deletes too, so it cannot free space, but a snapshot may fit if the partition has shrunk. No offer
+   * is made while this worker is sending another snapshot.
    */
   private reofferSnapshot(replica: Replica, leader: Leader, progress: FollowerProgress): void {
     const { now, diskPressure, activeTransfers } = this.context;

@@ -41,7 +41,10 @@ import {
 
 export interface JobChanges {
   changes: Change[];
-  /** The job's row, if the client did not specify the key: for an appended, claimed or moved job. */
+  /**
+   * The job's row, returned for operations in which the server chooses the key: appending, claiming or moving
+   * a job.
+   */
   row?: TransactionRow;
   /** For a claim, the number of times that the job has been delivered, including this time. */
   number?: number;
@@ -70,8 +73,8 @@ type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
 const undelivered: Progress = { attempts: 0, delivery: null };
 
 /**
- * Maximum total size of the job values that one log entry returns to their queues, in bytes. A single job may
- * exceed it.
+ * Maximum total size of the jobs that one log entry may release back to their queues, in bytes. A single job
+ * may exceed it.
  */
 const freedBytesMax = 1024 * 1024;
 
@@ -117,11 +120,11 @@ export function renewClaim(job: Uint8Array, ttlMs: number, state: KeyState): Cha
 }
 
 /**
- * Ends a job's claim or delay, which makes the job available again or, if it has no attempts left,
- * dead-letters it.
+ * Makes a claimed or delayed job available again, or dead-letters it if it has no attempts left.
  *
- * If the operation's `by` is 0, this happens immediately. Otherwise `by` is the expected expiry time, which
- * must still be current and have passed. If `value` is not empty, the delivery does not count as an attempt.
+ * The operation's `by` is 0 to release the job immediately. Otherwise it is the expiry time of the claim or
+ * delay, and the job is released only if that time is unchanged and has passed. A non-empty `value` means
+ * that the delivery does not count as an attempt.
  */
 export function releaseJob({ key: job, by: at, value }: TransactionOperation, state: JobState): JobChanges {
   const stored = state.of(claimKey(job));
@@ -140,8 +143,9 @@ export function releaseJob({ key: job, by: at, value }: TransactionOperation, st
 }
 
 /**
- * Ends a job's claim and postpones its next delivery. The delay is the operation's `by` milliseconds or, if
- * `value` is not empty, the backoff of the retry policy. `min` is a lower bound for the attempt count.
+ * Ends a consumer's claim on a job and postpones the next delivery by the operation's `by` milliseconds. If
+ * the operation's `value` is not empty, the backoff of the retry policy is used instead. The job's attempt
+ * count is raised to at least `min`.
  */
 export function deferJob({ key: job, by, value, min }: TransactionOperation, state: JobState): JobChanges {
   const current = state.of(job);
@@ -215,8 +219,8 @@ function delay(target: Target, delayMs: number, attempts: number): JobChanges {
 }
 
 /**
- * Returns the changes that make a job unavailable to consumers for `ttlMs`. They write its claim record,
- * which includes the attempt count, and delete the separate record of that count.
+ * Returns the changes that hide a job from consumers for `ttlMs`, by writing a claim record. That record
+ * includes the attempt count, so the job's separate attempt count record is deleted.
  */
 function hold({ job, state }: Target, ttlMs: number, progress: Progress, version: Version): Change[] {
   const evaluation = { ...state.evaluation, version };

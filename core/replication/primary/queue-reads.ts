@@ -90,8 +90,8 @@ export class QueueReader {
 }
 
 /**
- * Returns the job key at which the table read of either the jobs or the claims stopped, whichever is lower.
- * Returns null if both reads reached the end of the queue.
+ * Returns the job key up to which both the jobs and their claims have been read from the table. Returns null
+ * if both reads reached the end of the queue.
  */
 function endOf({ jobs, claims }: StoredJobs): string | null {
   const ends = [

@@ -23,8 +23,8 @@ import { notApplied } from './admission.js';
 import { confirmingRound, stalenessMs, hasLease, isRoundConfirmed, isServing } from './read-lease.js';
 
 /**
- * Placeholder cache result for a key whose latest value is in the in-memory log, so that the table need not
- * be read.
+ * Sentinel result of a cache lookup. It means that the key's latest value is in the in-memory log, so the
+ * table need not be read.
  */
 const isUnapplied: CachedRow = { version: null, row: null };
 
@@ -102,8 +102,9 @@ export class ReadHandler {
   }
 
   /**
-   * Responds with `outcome` once `needSeq` is committed and a lease or a quorum confirms the leadership. If
-   * that fails, responds with `refused`, or by default with `noQuorum`.
+   * Passes `outcome` to `done` once that is linearizable: the log is committed through `needSeq`, and a read
+   * lease or a quorum confirms that this replica still leads. If confirmation fails, `done` receives
+   * `refused`, which defaults to a `noQuorum` error.
    */
   confirm<T>(
     replica: Replica,

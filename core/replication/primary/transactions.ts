@@ -64,8 +64,8 @@ export interface EvaluatedTransaction {
   changes: Change[];
   result: Uint8Array;
   /**
-   * A smaller form of `result`, without job values and possibly without rows, which is stored for retries.
-   * Omitted if `result` itself is stored.
+   * A reduced copy of `result` that is stored for idempotent retries. It omits job values, and possibly all
+   * rows. Absent if the full result is stored.
    */
   kept?: Uint8Array;
   /**
@@ -149,10 +149,9 @@ export function evaluateTransaction(
 }
 
 /**
- * Postpones a transaction that deletes keys with dependent keys, until those dependents have been deleted.
- *
- * The transaction is rejected instead if it reads or checks one of the dependents, because it could then fail
- * after they are already gone.
+ * Postpones a transaction that deletes an owner key until the keys that depend on that owner have been
+ * deleted. A transaction that also reads or checks such a dependent key is rejected instead, because it could
+ * fail after the dependent keys are already gone.
  */
 function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
   const { owners } = state;
@@ -271,8 +270,8 @@ function attachToOwner(operation: TransactionOperation, state: CurrentState): Pe
 }
 
 /**
- * Returns a one-element list that describes `key` if its dependent keys block its deletion, and otherwise an
- * empty list.
+ * Checks whether `key` cannot be deleted yet because other keys depend on it. Returns a list that contains
+ * the key if so, and an empty list otherwise.
  */
 export function findBlockingOwners(
   replica: Replica,

@@ -42,7 +42,10 @@ export function isSameVersion(a: Version | null | undefined, b: Version): boolea
   return a?.epoch === b.epoch && a.seq === b.seq;
 }
 
-/** Returns the stored expiry record of `name`, whichever version it applies to, or null if there is none. */
+/**
+ * Returns the expiry record stored for the key `name`, or null if there is none. The record may be left over
+ * from an earlier version of the key.
+ */
 export function storedExpiry(name: Uint8Array, state: KeyState): ExpiryRecord | null {
   const row = state.of(expiryRecordKey(name));
   return row === null ? null : parseExpiryRecord(row.value);
@@ -91,7 +94,10 @@ export function remainingTtlMs(key: Uint8Array, state: KeyState): number {
   return Math.max(0, Math.floor(expiry.at - state.evaluation.logTime));
 }
 
-/** Returns the milliseconds until the expiry time that the changes of {@link expireAfter} set. */
+/**
+ * Returns the remaining TTL in milliseconds that a key will have once the given changes are applied. The
+ * changes must come from {@link expireAfter}.
+ */
 export function remainingTtlMsAfter([expiry]: readonly Change[], { logTime }: EvaluationContext): number {
   return parseExpiryRecord(expiry?.value ?? noValue).at - Math.ceil(logTime);
 }

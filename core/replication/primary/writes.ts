@@ -40,15 +40,15 @@ import { keyStringToBytes } from '../../protocol/model/queue.js';
  */
 export interface StoredWriteState {
   /**
-   * The version of the row, or null if the key does not exist. Only preconditions need the real version;
-   * otherwise it may be a placeholder that only indicates existence.
+   * The key's stored version, or null if the key does not exist. For an unconditional write, this may be a
+   * placeholder that only indicates that the key exists.
    */
   version: Version | null;
   /** Null if the write has no idempotency key. */
   idempotency: IdempotencyLookup | null;
   /**
-   * For a transaction, the table rows of all its keys. For a delete, the internal row that exists if the key
-   * has dependent keys.
+   * Further rows that the write needs. A transaction needs the rows of all its keys. A delete needs the
+   * internal row that shows whether other keys depend on the deleted key.
    */
   rows?: StoredRows;
 }

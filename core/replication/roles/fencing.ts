@@ -102,9 +102,8 @@ export class Fencing {
 }
 
 /**
- * Returns whether a replica must not respond to fences or lead, because its corrupt log was discarded and it
- * has not been rebuilt yet. A partition without a configuration is exempt, because it has no committed data
- * to lose.
+ * Returns whether a replica is barred from leader selection, because its corrupt log was discarded and has
+ * not been rebuilt yet. Partitions in epoch 0 are exempt, because they have no committed data to lose.
  */
 export function isReplicaSuspended({ ring }: ReplicaContext, { lostLog, partition }: Replica): boolean {
   return lostLog && ring?.partitions[partition]?.epoch !== 0 && isRuleEnabled('discarded-log-has-no-vote');

@@ -172,8 +172,10 @@ export class Leadership {
   }
 
   /**
-   * Returns whether the replica may serve: the ring lists this boot of this local store as primary, the log
-   * is synced in that epoch, no append has failed in it, and no higher epoch was promised.
+   * Returns whether the replica may serve as primary. All of the following are required:
+   * - The ring lists this worker, with its current disk and process, as the primary.
+   * - The log is synced in the partition's epoch, and no append has failed in that epoch.
+   * - The replica has promised no higher epoch.
    */
   isListedPrimary(replica: Replica, record: PartitionRecord): boolean {
     const { self } = this.context;

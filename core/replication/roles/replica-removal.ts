@@ -7,7 +7,12 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
 
-/** Deletes a replica. `record` must exclude it, and its epoch must be at or above the replica's promise. */
+/**
+ * Deletes a replica's log and table rows.
+ *
+ * @param record - A partition configuration that no longer lists the replica. Its epoch must be at least the
+ *   replica's promised epoch.
+ */
 export function removeReplica(context: ReplicaContext, replica: Replica, record: PartitionRecord): void {
   const { partition } = replica;
   const { epoch } = record;

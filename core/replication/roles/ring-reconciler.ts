@@ -31,8 +31,8 @@ export class RingReconciler {
   ) {}
 
   /**
-   * Adopts a ring if it is newer than the current one. A ring from the controller also confirms the peer
-   * addresses in it.
+   * Adopts an encoded ring configuration if it is newer than the current one. If it comes from the
+   * controller, the worker also starts to trust the peer addresses in it.
    */
   offer(payload: Uint8Array, from: 'controller' | 'peer'): void {
     let ring: RingRecord;
@@ -79,8 +79,8 @@ export class RingReconciler {
   }
 
   /**
-   * Reconciles one replica with the ring. This is level-triggered, and is called again whenever the replica's
-   * state changes.
+   * Updates a replica's role to match the ring configuration, for example by starting to serve or stepping
+   * down. It is idempotent, and is called whenever the replica's state changes.
    */
   review(replica: Replica): void {
     const record = this.context.ring?.partitions[replica.partition];
@@ -107,8 +107,9 @@ export class RingReconciler {
   }
 
   /**
-   * Deletes replicas on the controller's command, which it sends once a quorum of the other replicas is in
-   * sync. A stored ring or one from a peer is not sufficient, because the replica might be the last one.
+   * Deletes replicas on the controller's command, which is sent once a quorum of the other replicas is in
+   * sync. Being absent from the ring configuration is not enough for deletion, because the replica might be
+   * the last copy.
    */
   deleteOrdered(items: ControlRequestOf<'remove'>['items']): void {
     for (const { partition, epoch } of items) {

@@ -192,8 +192,9 @@ export class VoteEligibility {
   }
 
   /**
-   * Returns whether the replica missed an unsafe recovery of its partition. After a restart, a replica does
-   * not know how much of its log tail was committed, so the whole log must be treated as committed.
+   * Returns whether the replica's log dates from before its partition was reset after a confirmed data loss.
+   * Callers must treat such a log as fully committed, because a restarted replica does not know its exact
+   * commit position.
    */
   private predatesRecovery({ partition, log }: Replica): boolean {
     const isConfigured = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;

@@ -36,8 +36,8 @@ type Level = 'enough' | 'little' | 'none';
 /** Maximum fraction of a disk that is reserved. It limits the reserve on small disks. */
 const reserveShareMax = 0.05;
 /**
- * Fractions of the disk reserve below which even deletes are rejected. `logReserveShare` applies to the space
- * available to the log, and `fileSystemReserveShare` to the free space on the file system.
+ * Free space for the log below which even deletes are rejected, as a fraction of the reserved disk space.
+ * `fileSystemReserveShare` is the same threshold for the free space on the file system.
  */
 const logReserveShare = 0.5;
 const fileSystemReserveShare = 0.25;
@@ -47,11 +47,11 @@ const fileSystemReserveShare = 0.25;
  */
 const hysteresis = 1.5;
 /**
- * Thresholds for the free space available to the log, as fractions of the disk reserve. New values are
- * rejected below `reject`, and accepted again from `accept`.
+ * Thresholds on the log's free space, as fractions of the reserved disk space. New values are rejected below
+ * `reject`, and accepted again from `accept`.
  *
- * Both are below 1 because the table file never shrinks. Once the table has filled the disk, the log has only
- * the reserve.
+ * Both are below 1 because the table file never shrinks. Once it has filled the disk, the reserve is all that
+ * the log can use.
  */
 const logShare = { reject: 0.75, accept: 0.85 };
 /**
@@ -68,8 +68,8 @@ const tableBytesPerEntryByte = 1.5;
  */
 const logShareMax = 0.125;
 /**
- * Peers that are low on disk space receive no entries while the quorum does not need them. This is how long a
- * write may wait for its quorum, in milliseconds, before it is sent to those peers too.
+ * Time that a write waits for a quorum before it is also sent to peers that are low on disk space, in
+ * milliseconds. Such peers are otherwise skipped while the quorum does not need them.
  */
 const quorumWaitMs = 300;
 /**
@@ -290,8 +290,8 @@ export class DiskPressure {
 }
 
 /**
- * Returns whether a peer has rejected entries that it still lacks. A peer that is low on space is assumed to
- * accept deletes until it rejects one, which is then retried periodically.
+ * Returns whether a peer has rejected log entries and has not caught up since. For a peer that is low on disk
+ * space, this indicates that it cannot even store deletes.
  */
 function hasRefused(leader: Leader, peer: WorkerId): boolean {
   const progress = leader.peers.get(peer);

@@ -43,7 +43,7 @@ export interface LagSample {
    */
   seq: number;
   setAt: number;
-  /** The lag measured by this sample or the previous one, in milliseconds. 0 while the voter is in sync. */
+  /** The follower's most recently measured replication lag, in milliseconds. 0 while it is in sync. */
   lagMs: number;
 }
 
@@ -56,7 +56,9 @@ export interface FollowerProgress {
   state: FollowerReplicationState;
   /** The log position that the follower has acknowledged as durable in this epoch. */
   matchSeq: number;
-  /** The replication round (see `Leader.round`) of the latest acknowledgement that confirmed `matchSeq`. */
+  /**
+   * Number of the latest `append` message (see `Leader.round`) whose acknowledgement confirmed `matchSeq`.
+   */
   matchRound: number;
   /**
    * True once the follower's log has been reconciled with the leader's in this epoch. Its acknowledgements
@@ -181,8 +183,8 @@ export interface WritePause {
 export interface Leader {
   readonly epoch: number;
   /**
-   * The first log position of the leader's epoch. It is final once the start of the epoch is durable in the
-   * leader's own log.
+   * The first log position of the leader's epoch. It may change until the leader has durably recorded the
+   * start of the epoch.
    */
   startSeq: number;
   /** True once the leader's own log is durably synced in the epoch. */
@@ -206,8 +208,8 @@ export interface Leader {
   /** This leader's part of the {@link RowCache}. A new leader starts with an empty one. */
   readonly generation: CacheGeneration;
   /**
-   * The log positions of the unapplied entries that have an idempotency record, keyed by `recordIdScope` of
-   * the record's ID.
+   * Index for detecting retries of writes that are not yet applied to the table. It maps the lookup key of
+   * each idempotency record (see `recordIdScope`) to the position of its log entry.
    */
   idempotency: Map<string, number>;
   /** Queue caches. Null until the first queue operation. */

@@ -44,7 +44,7 @@ export function resetLogTimeFromEntry(context: ReplicaContext, replica: Replica,
 }
 
 /**
- * Resets the log time when only the log time of the latest entry is available. 0 means unknown and is
+ * Sets a partition's clock to `logTime`, the timestamp of its latest log entry. 0 means unknown and is
  * ignored.
  */
 export function resetLogTime({ awakeMs }: ReplicaContext, replica: Replica, logTime: number): void {
@@ -68,8 +68,9 @@ export function nextLogTime({ awakeMs, wall }: ReplicaContext, { logTimeAtZero }
 }
 
 /**
- * Returns how long the oldest idempotency record is retained when a partition has `keys` records, in
- * milliseconds of log time. The count limit never evicts a recent record, for which a retry may be in flight.
+ * Returns the retention time of idempotency records for a partition that has `keys` of them, in milliseconds.
+ * Above the per-partition limit, retention drops to the minimum TTL, which still covers retries that are in
+ * flight.
  */
 export function idempotencyRetentionMs(keys: number, limits: IdempotencyLimits): number {
   const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;

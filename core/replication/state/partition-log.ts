@@ -161,7 +161,10 @@ export class PartitionLog {
     this.commitSeq = Math.max(this.commitSeq, seq);
   }
 
-  /** Applies a sync in memory. Call `markSynced` when it is durable, or `reset` if it fails. */
+  /**
+   * Makes the in-memory log match the leader's, as described by a sync command. Call `markSynced` once the
+   * command is durable, or `reset` if it fails.
+   */
   sync({ epoch, epochStarts, cutTo, entries, snapshot }: SyncCommand): void {
     this.beforeSync = { entries: [...this.entries], tailBase: this.tailBase };
     if (snapshot !== null) {
@@ -180,9 +183,8 @@ export class PartitionLog {
   }
 
   /**
-   * Lowers the commit position, if necessary, to just before the start of the new epoch. Normally it is
-   * already below that start. After an unsafe recovery, however, the new epoch can reuse the positions of
-   * entries that were committed.
+   * Lowers the commit position so that it precedes the new epoch. This has an effect only after a confirmed
+   * data loss, when the new epoch can reuse the positions of committed entries.
    */
   private limitCommits(epochStarts: readonly EpochStart[]): void {
     const firstSeq = epochStarts.at(-1)?.firstSeq ?? Infinity;

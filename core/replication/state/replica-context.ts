@@ -35,8 +35,8 @@ export interface ClockReading {
 export interface PeerState {
   run: PeerBoot;
   /**
-   * True if the peer's current boot (process start) is recorded on this worker's disk. It is recorded only
-   * once the peer takes part in replication, which a peer with a rolled-back disk cannot do.
+   * True if this worker has persisted the peer's current boot (process start). That happens only once the
+   * peer takes part in replication, so a boot from a rolled-back disk is never recorded.
    */
   isRemembered: boolean;
   /** True if this worker has checked the peer's disk for a rollback and has sent the peer the result. */
@@ -58,8 +58,8 @@ export interface PeerState {
 /** The state of one controller connection. */
 export interface ControllerConnectionState {
   /**
-   * For each partition, the `Replica.reportVersion` at which the replica was last reported to this
-   * controller.
+   * The `Replica.reportVersion` that was last sent to this controller, by partition. It identifies the
+   * replicas that have changed since the last heartbeat.
    */
   reported: Map<number, number>;
   full: boolean;
@@ -89,8 +89,8 @@ export class ReplicaContext {
   /** Total time up to this step during which the process was not paused, in milliseconds. */
   awakeMs = 0;
   /**
-   * Time of the previous step. Used only by the mutation test that checks a lease before the read instead of
-   * after it.
+   * Time of the previous event. Used only by a mutation test, which deliberately checks read leases against
+   * this outdated time.
    */
   previousStepAt = 0;
   effects: Effect[] = [];
@@ -218,8 +218,8 @@ export class ReplicaContext {
   }
 
   /**
-   * Returns whether `epoch` is not implausibly far above the epochs of the ring and of this worker's
-   * replicas. An out-of-range epoch is counted and logged.
+   * Returns whether an epoch received from `from` is plausible. An epoch far above all epochs known to this
+   * worker is rejected, counted and logged.
    */
   mayFollow(epoch: number, from: string): boolean {
     return this.checkEpochRange(epoch, this.highestEpoch, from);
@@ -284,8 +284,8 @@ export class ReplicaContext {
   }
 
   /**
-   * Submits a command whose result nothing waits for. If the next boot depends on it, it is retried until the
-   * disk accepts it.
+   * Submits a command to the log writer without waiting for the result. A command that stores state needed
+   * after a restart is retried while the disk is full or locked.
    */
   submit(command: LogCommand, onDiskFull: () => void = () => undefined): void {
     const key = settingKey(command);

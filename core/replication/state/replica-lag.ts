@@ -26,8 +26,8 @@ export function recordLag(replica: Replica, { lag, matchSeq }: FollowerProgress,
 }
 
 /**
- * Returns the lag of the slowest voter. A voter that is not synced in this epoch is assumed to have all
- * earlier entries.
+ * Returns the largest replication lag among a partition's voters, in entries and in milliseconds. A voter
+ * that has not synced with this leader yet is assumed to have all entries of earlier epochs.
  */
 export function slowestLag(replica: Replica, leader: Leader): { entries: number; lagMs: number } {
   const slowest = { entries: 0, lagMs: 0 };

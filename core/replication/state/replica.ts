@@ -25,7 +25,7 @@ import { PartitionLog } from './partition-log.js';
 export interface GrantedLeases {
   epoch: number;
   until: number;
-  /** The time at which the last of the leases granted before `epoch` expires. */
+  /** Latest expiry time of the read leases that were granted in earlier epochs than `epoch`. */
   olderUntil: number;
 }
 
@@ -82,8 +82,8 @@ export interface Replica {
   /** The commit position that was last recorded in the log. */
   persistedCommitSeq: number;
   /**
-   * The partition's log time (see `log-time.ts`) minus `ReplicaContext.awakeMs`, or -Infinity if the log time
-   * is unknown.
+   * Offset to add to the worker's uptime (`ReplicaContext.awakeMs`) to get the partition's clock (see
+   * `log-time.ts`), in milliseconds. -Infinity if it is unknown.
    */
   logTimeAtZero: number;
   /**
@@ -127,8 +127,8 @@ export interface Replica {
   /** If `lostLog` is set, the position of the last log entry that was applied to the retained table. */
   leftSeq: number;
   /**
-   * The primary's latest answer on how far its log matches this one: up to `throughSeq`. It was given in
-   * `epoch`, when this log ended at `lastSeq`.
+   * Result of the latest comparison of this log with the primary's: the two match up to `throughSeq`. `epoch`
+   * and `lastSeq` are the epoch and the end of this log at the time of the comparison.
    */
   shared: { epoch: number; lastSeq: number; throughSeq: number };
   unresolved: UnresolvedWrite[];
@@ -137,8 +137,8 @@ export interface Replica {
   /** Monotonic time at which the replica was last known to have all committed entries, or null if unknown. */
   freshAt: number | null;
   /**
-   * A commit position that the leader has announced and this replica has yet to store, or 0 if there is none.
-   * `awaitedAt` is the time at which the announcement arrived.
+   * A commit position that the leader has announced but this replica has not reached yet, or 0 if there is
+   * none. `awaitedAt` is the time at which the announcement arrived.
    */
   awaitedSeq: number;
   awaitedAt: number;

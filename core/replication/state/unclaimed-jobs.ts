@@ -52,8 +52,8 @@ export class UnclaimedJobs {
   }
 
   /**
-   * Updates the cached jobs after a put or delete of `key`. A claim first rewrites the job, which makes it
-   * unclaimed here, and then writes the claim record, which removes it from the cache.
+   * Updates the cache after a put or delete of `key`. Writing a job adds it to the cache. Deleting the job,
+   * or writing its claim record, removes it.
    */
   wrote(key: string, isDelete: boolean): void {
     const isClaim = key.startsWith(claimRecordPrefix);
@@ -114,8 +114,8 @@ export class QueueCache {
 const maxQueues = 256;
 
 /**
- * A primary's cache of the last job number of each queue, which lets an append sort behind imported jobs
- * without reading the table. A new primary starts with an empty cache.
+ * A primary's cache of the highest job number in each queue. It lets a new job be numbered after all existing
+ * ones, including imported jobs, without reading the table. A new primary starts with an empty cache.
  */
 class QueueTails {
   private readonly numbers = new Map<string, number>();
@@ -131,8 +131,10 @@ class QueueTails {
   }
 
   /**
-   * Caches the last job number of each of `queues`. `keys` must include every job of these queues whose
-   * number can exceed the current log position.
+   * Caches the highest job number of each of `queues`.
+   *
+   * @param keys - Job keys of these queues. It must include every job whose number may exceed the current log
+   *   position, which is the default number of a new job.
    */
   load(queues: readonly string[], keys: Iterable<string>): void {
     for (const queue of queues) this.numbers.set(queue, 0);

@@ -23,8 +23,8 @@ const batchBytesMax = 32 * 1024 * 1024;
 /** Estimated size of the table and index pages that one entry modifies, excluding its value. */
 const pageBytesPerEntry = 12 * 1024;
 /**
- * Factor by which free disk space must exceed the estimated size of the unapplied entries for the estimate to
- * be used instead of an exact count.
+ * Minimum ratio of free disk space to the estimated size of the unapplied log entries. Below this ratio,
+ * their size is counted exactly instead of being estimated.
  */
 const estimateSafetyFactor = 8;
 /** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
@@ -319,8 +319,8 @@ export class TableApplier {
   }
 
   /**
-   * Returns the position after which entries are retained as history for watchers and the log archive. It is
-   * estimated from the average entry size.
+   * Returns the position up to which a log can be compacted while keeping its quota of history for watchers
+   * and the log archive. The position is estimated from the average entry size.
    */
   private historySeq({ bytes, durable }: Replica['log']): number {
     const share = this.historyBytes;
@@ -379,8 +379,8 @@ export function fullyReplicatedSeq(replica: Replica): number {
 }
 
 /**
- * Returns the position up to which the log can be compacted without affecting a connected follower, as far as
- * this replica knows.
+ * Returns the highest position up to which the log can be compacted without removing entries that a connected
+ * follower still needs. Only a leader knows its followers' positions.
  */
 function connectedPeersSeq(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>): number {
   let least = pinnedSeq(replica);
