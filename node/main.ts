@@ -85,9 +85,9 @@ const handoverPollMs = 20;
  */
 const finalIterations = 20;
 /**
- * Factor by which the interval of the worker's periodic timer (the tick) grows while the worker is idle. With
- * the default settings, an idle worker still ticks twice per heartbeat interval. A message from the
- * controller restores the normal interval.
+ * Multiplier for the interval of the worker's periodic timer while the worker is idle. With the default
+ * settings, the timer still fires twice per heartbeat interval. A message from the controller restores the
+ * normal interval.
  */
 const idleTicks = 5;
 

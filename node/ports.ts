@@ -59,9 +59,10 @@ export interface Log {
    */
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void;
   /**
-   * A counter that detects a log file that was rolled back to an earlier state. It persists across restarts,
-   * and increases with every durable transaction that adds entries or changes the epoch that a replica has
-   * promised to follow.
+   * A persistent counter of changes to the log file. If it decreases, the file was replaced by an older copy.
+   *
+   * It increases with every durable transaction that adds entries, or that changes the replication epoch that
+   * a replica has promised to follow.
    */
   readonly position: number;
 }
@@ -90,8 +91,9 @@ export interface Table {
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
   /**
-   * Looks up an idempotency record, which is the stored result of a write and is used to recognize retries.
-   * Returns the latest record whose ID has the same scope as `recordId`, or null if there is none.
+   * Looks up an idempotency record: the stored result of a write, which is used to recognize retries. Returns
+   * the latest record for the idempotency key and data key that `recordId` identifies, or null if there is
+   * none.
    */
   getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
   /**
@@ -135,8 +137,9 @@ export interface Table {
   ): void;
   /**
    * Durably replaces the partition's rows with the snapshot that {@link stage} has stored. The replication
-   * log must already have switched to that snapshot. `done` receives the time of the partition's replicated
-   * clock at the latest entry in the snapshot.
+   * log must already have been reset to the snapshot's position.
+   *
+   * @param done - Receives the timestamp of the latest log entry that the snapshot includes.
    */
   installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void;
   /** Deletes all data of a partition from the table, including staged snapshots. */
@@ -228,9 +231,9 @@ export interface WatchRequest {
    */
   since: PartitionLogPositions | null;
   /**
-   * Normally, a watch calls `WatchSink.live` only after the primaries have confirmed that they are still the
-   * leaders. If true, it does not wait for that, which saves a round trip. The caller must then check {@link
-   * Watch.isConfirmed} before it tells a client that nothing has changed.
+   * If true, the watch reports that it has caught up (`WatchSink.live`) without waiting for the primaries to
+   * confirm their leadership. This saves a round trip. The caller must then check {@link Watch.isConfirmed}
+   * before it reports to a client that nothing has changed.
    */
   confirmsLazily?: boolean;
 }

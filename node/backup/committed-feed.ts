@@ -36,8 +36,8 @@ interface FollowedPartition {
   readSeq: number;
   isReading: boolean;
   /**
-   * Releases the hold that keeps log compaction from removing the partition's unread entries. Null until the
-   * first poll creates that hold.
+   * Callback that lets log compaction remove the partition's unread entries again. Null until the first poll
+   * starts protecting those entries from compaction.
    */
   release: (() => void) | null;
 }

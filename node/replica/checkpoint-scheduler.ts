@@ -29,9 +29,9 @@ export class CheckpointScheduler {
   /**
    * Starts a table checkpoint if one is due. Called on every tick.
    *
-   * @param isFinishing - True while applied entries are still being released from memory. The checkpoint is
-   *   then postponed, because it would cover only the entries released so far and nothing would trigger
-   *   another.
+   * @param isFinishing - True while the worker is still releasing applied log entries from memory. This
+   *   postpones the checkpoint. An earlier checkpoint would miss the remaining entries, and nothing would
+   *   trigger another one.
    */
   tick(isFinishing: boolean, isDiskFull: boolean): void {
     // On a full disk, a checkpoint may only return the previous positions. Keep trying, because compacting

@@ -97,7 +97,10 @@ export class EffectRunner {
     }
   }
 
-  /** Returns a callback that passes an effect's result to `done`, as a step of the state machine. */
+  /**
+   * Wraps `done`, the completion callback of an asynchronous side effect, so that it runs as a step of the
+   * replica state machine.
+   */
   private resuming<T>(done: (result: T) => void): (result: T) => void {
     return (result) => this.handlers.resume(() => done(result));
   }

@@ -29,8 +29,8 @@ export function idempotencyRecordIdOf(operation: WriteOperation): string {
 }
 
 /**
- * Looks up the stored result of an earlier attempt of this write. It tries the ID from `idempotencyRecordIdOf` first,
- * and then the plain idempotency key.
+ * Looks up the stored result of an earlier attempt of a write. The result may be stored under a derived ID
+ * (see {@link idempotencyRecordIdOf}) or under the idempotency key itself, so both are tried, in that order.
  *
  * @returns Null if the write has no idempotency key.
  */

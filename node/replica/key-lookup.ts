@@ -93,7 +93,10 @@ export class KeyLookup {
     return returnedKeys(transaction).reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
   }
 
-  /** Returns the size of a key's value in the table or in the log, whichever is larger. Both are loaded. */
+  /**
+   * Returns the size of a key's value, in bytes. If the key has a value both in the table and in a log entry
+   * that has not been applied yet, returns the larger size.
+   */
   private valueBytes(partition: number, key: Uint8Array): number {
     const { leader = null, log } = this.machine.context.replicas.get(partition) ?? {};
     const text = toKeyString(key);
@@ -145,8 +148,11 @@ export class KeyLookup {
   }
 
   /**
-   * Returns the cached version of the written key as a row with an empty value, which avoids a table read.
-   * Returns null if the key is known not to exist, and undefined if it is not cached or its value is needed.
+   * Returns a row with the cached version of the operation's key and an empty value. This avoids a table read
+   * if the transaction needs only the version.
+   *
+   * @returns Null if the key is known not to exist. Undefined if the version is not cached or the value is
+   *   needed.
    */
   private cachedHead(
     partition: number,
@@ -160,8 +166,10 @@ export class KeyLookup {
   }
 
   /**
-   * For each of `keys`, loads the internal marker row that exists if other keys are to be deleted together
-   * with it. The result is indexed by the marker's key as a string.
+   * Loads the dependents marker of each of `keys`. The marker is an internal row that exists only if other
+   * keys must be deleted together with that key.
+   *
+   * @returns A map from each marker's key, as a string, to its row, or to null if the marker does not exist.
    */
   dependentsMarkers(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
     const markers = new Map<string, Row | null>();

@@ -9,8 +9,9 @@ import type { WriteCallback } from '../../core/replication/state/effect.js';
 import type { Clock } from '../ports.js';
 
 /**
- * Total size of the values reserved by transactions in progress at which further ones are rejected, in bytes.
- * The last admitted transaction may exceed it, so that a transaction of any size can run.
+ * Memory budget for the values that transactions in progress read, in bytes. Once it is used up, further
+ * transactions are rejected. The last admitted transaction may exceed the budget, so that a transaction of
+ * any size can run.
  */
 const reservedBytesMax = 16 * 1024 * 1024;
 /**

@@ -130,8 +130,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 
   /**
-   * Sets a listener that runs just before writes are paused to fix the log positions of a backup. Writes that
-   * the listener submits are included in that backup.
+   * Sets a listener that runs just before a backup briefly pauses writes to choose the log positions at which
+   * it ends. Writes that the listener submits are included in that backup.
    */
   onBeforeCut(listener: () => void): void {
     this.beforeCut = listener;
@@ -358,8 +358,8 @@ export class Worker implements WorkerInbox, LocalReplicas {
 const corrupt = notApplied('moved', 'a row of this replica is corrupt');
 const malformed = notApplied('unavailable', 'the transaction is malformed');
 /**
- * The outcome of a job claim whose search for an unclaimed job reached its limit of table reads. The progress
- * of the search is cached, so a retry continues it.
+ * The rejection of a claim request when the search through the queue reached its read limit before it found
+ * an unclaimed job. A retry continues the search where it stopped.
  */
 const longQueue = notApplied(
   'unavailable',

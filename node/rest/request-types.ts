@@ -6,15 +6,18 @@ import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
 import type { RowRequest } from '../service/import/file-importer.js';
 
-/** An import request. It references no key itself, so each row is authorized as a separate request. */
+/**
+ * A request to import a file, or to write one row of that file. The request for the file references no key,
+ * so each row is authorized separately.
+ */
 export type ImportRequest = { type: 'import' } | RowRequest;
 
 export type StatusRequest =
   /** A request for cluster status, which involves no key. */
   | { type: 'view' }
   /**
-   * A request to explain which workers store a key. `isOwn` asks for this worker's own view, and is set when
-   * another worker forwards the request.
+   * A request for the list of workers that store a key. Normally the key's primary is consulted. If `isOwn`
+   * is true, as in a request that another worker has forwarded, this worker responds from its own state.
    */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 

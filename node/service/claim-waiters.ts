@@ -36,8 +36,8 @@ interface Waiter extends WaitingClaim {
 type Dependencies = Pick<OperationContext, 'store' | 'clock' | 'timers'>;
 
 /**
- * Number of waiting requests for one queue above which those of disconnected clients are removed. The removal
- * is repeated whenever the number has doubled.
+ * Minimum length of a queue's list of waiting claim requests before the requests of disconnected clients are
+ * removed from it. This cleanup is repeated whenever the length has doubled.
  */
 const minSweepLength = 64;
 
@@ -62,8 +62,8 @@ class WaitList implements WatchSink {
   private readonly waiters: Waiter[] = [];
   private watch: Watch | null = null;
   /**
-   * True if new jobs arrived that no request could be woken for, because all were already trying to claim
-   * one.
+   * True if a job arrived while every waiting request already had a claim attempt in progress. The next
+   * attempt to finish then triggers another one, so that the job is not missed.
    */
   private hasUnclaimedJobs = false;
   private sweepAt = minSweepLength;

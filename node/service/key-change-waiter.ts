@@ -99,8 +99,10 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
   }
 
   /**
-   * Retries the request after the key has changed. The request of a disconnected client is completed instead,
-   * because a retry could acquire a lock that no client would release.
+   * Executes the blocking request again, because its key may have changed.
+   *
+   * If the client has disconnected, ends the request with its previous result instead. Another attempt could
+   * acquire a lock that would never be released.
    */
   private wake(): void {
     this.hasChanged = true;
@@ -110,8 +112,8 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
   }
 
   /**
-   * Executes the request one last time when its wait ends. This is needed even if the watch has reported no
-   * change, because that does not prove that the key is unchanged.
+   * Executes the blocking request one last time when its wait times out. The key may have changed even though
+   * the watch has not reported a change yet.
    */
   private attemptLast(): void {
     this.isFinalAttempt = true;

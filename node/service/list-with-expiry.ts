@@ -116,8 +116,11 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithE
 }
 
 /**
- * Returns `row` with the remaining TTL or the owner key from its expiry record. `expiry.at` must be the
- * remaining time, not an absolute time.
+ * Adds expiry information to a listed row: the owner key if the key expires together with another key, and
+ * otherwise the remaining TTL.
+ *
+ * @param expiry - The key's expiry record, or undefined if it never expires. Its `at` field must already have
+ *   been converted from an expiry time to the remaining milliseconds.
  */
 function withExpiry(row: RangeRow, expiry: ExpiryRecord | undefined): RowWithExpiry {
   if (expiry === undefined) return row;
@@ -158,10 +161,11 @@ export async function readJobDelays(
 }
 
 /**
- * Reads the expiry records that apply to the keys of `rows` in their listed versions. The returned map is
- * indexed by `versionedName`, which combines a key and its version.
+ * Reads the expiry records (the internal rows that store when a key expires) of the keys in `rows`. Records
+ * that belong to another version of a key are ignored.
  *
  * @param internalKey - Maps a key to the internal key under which its record is stored.
+ * @returns The records, indexed by key and version (see `versionedName`).
  */
 async function readExpiryRecords(
   store: PageReader,

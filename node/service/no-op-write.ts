@@ -32,9 +32,13 @@ const noOps: readonly WriteResult[] = [
 ];
 
 /**
- * Stores the result of a write that changed nothing, under the write's idempotency key. If the write was
- * instead rejected because that idempotency key is in use, looks up the result that an earlier try has
- * stored. Other results are passed through.
+ * Ensures that a write that changed nothing, such as a delete of an absent key, has the same result when it
+ * is retried.
+ *
+ * - If the write changed nothing, stores its result under its idempotency key.
+ * - If the write was rejected because its idempotency key is in use, looks up the result of the earlier
+ *   attempt.
+ * - Any other result is passed through.
  *
  * @param result - The result that the store has just returned for the write.
  * @param done - Receives the result to report to the client.
@@ -62,9 +66,9 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
 }
 
 /**
- * Builds the marker for a result: a transaction that changes no data, but makes the primary store an
- * idempotency record. The transaction expires an internal key that never exists. `checkpointClock` is not
- * used instead, because a primary on release 0.2.0 does not support it.
+ * Builds a transaction that stores the result of a no-op write under the write's idempotency key, without
+ * changing any data. Its only operation expires an internal key that never exists. The `checkpointClock`
+ * operation would be simpler, but a primary on release 0.2.0 does not support it.
  */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;

@@ -230,10 +230,10 @@ export const missingResultFailure: StoreFailure = {
 export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempotency key was used before');
 
 /**
- * The causes of a rejected transaction for which the client receives the current rows of its keys. These
- * causes arise only from conditions and increments, which both require read permission.
+ * The kinds of transaction rejection whose response includes the current rows of the keys involved. They
+ * arise only from conditions and increments, so the client is known to have read permission.
  *
- * A primary on release 0.2.0 also attaches rows to other rejections. Those rows must be dropped.
+ * A primary on release 0.2.0 attaches rows to other rejections too. Those rows must not reach the client.
  */
 const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 

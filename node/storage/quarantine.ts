@@ -97,8 +97,8 @@ export function quarantinedFilePath(directory: string, fileName: DatabaseFile, n
  * Quarantines the local store by renaming its database files, and returns their new paths. The caller must
  * hold the directory lock.
  *
- * If an earlier quarantine was interrupted, it is completed instead. Otherwise some files of a store that
- * must be retained could be marked as deletable.
+ * If an earlier quarantine was interrupted, it is completed with its original kind, and `requestedKind` is
+ * ignored. This prevents files that must be retained from being marked as deletable.
  */
 export function quarantineFiles(directory: string, requestedKind: QuarantineKind): string[] {
   const marker =

@@ -25,8 +25,8 @@ export interface Migration {
   dataFormat?: number;
   sql: string;
   /**
-   * SQL that upgrades an existing file from the preceding schema version, used instead of `sql`. Only the
-   * first migration has it, because release 0.2.0 still creates files with that older version.
+   * SQL to run instead of `sql` on an existing file that has the preceding schema version. Only the first
+   * migration needs it, to upgrade files that release 0.2.0 created.
    */
   upgradeSql?: string;
 }

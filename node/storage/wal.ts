@@ -16,7 +16,7 @@ const diskShare = 1 / 64;
 
 interface CheckpointResult {
   busy: number;
-  /** Number of frames in the WAL. `checkpointed` is how many of them are in the database file. */
+  /** Total number of frames in the WAL. */
   log: number;
   checkpointed: number;
 }

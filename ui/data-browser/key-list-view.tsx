@@ -36,7 +36,10 @@ export function KeyListView() {
   );
 }
 
-/** Returns whether the user has read and write permission anywhere. The form checks the specific key. */
+/**
+ * Returns whether to offer creating a key, which requires read and write permission on at least some keys.
+ * The form later checks the permissions for the key that the user enters.
+ */
 function mayCreate(): boolean {
   const all = rules.value.flatMap(({ verbs }) => verbs);
   return identity.value !== null && all.includes('write') && all.includes('read');

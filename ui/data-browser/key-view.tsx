@@ -82,7 +82,10 @@ function MissingKey({ selected }: { selected: SelectedKey }) {
   );
 }
 
-/** Converts a deleted value to a draft that recreates it with the TTL remaining when it was last read. */
+/**
+ * Converts a deleted value to a draft that recreates it. The draft's TTL is the time that the key had left
+ * when it was last read.
+ */
 function toDraft({ bytes, type, expiresIn }: StoredValue): Draft {
   return { bytes, type, ttl: expiresIn === null ? undefined : Math.ceil(expiresIn) };
 }

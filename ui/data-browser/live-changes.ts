@@ -28,7 +28,10 @@ type End = 'unreachable' | 'busy' | 'forbidden';
 const eventsPerSecondMax = 200;
 const refreshIntervalMs = 2_000;
 const refreshesWhileBusy = 10;
-/** After an outage of this length the page shows that it is not live. */
+/**
+ * How long the watch must be disconnected before the page indicates that live updates have stopped, in
+ * milliseconds.
+ */
 const outageMs = 3_000;
 
 export class LiveChanges {

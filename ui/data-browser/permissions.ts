@@ -17,7 +17,8 @@ export function isPermitted(rules: readonly Rule[], verb: Verb, key: string): bo
 }
 
 /**
- * Returns whether a conditional write is permitted. It also requires `read`, as it reveals version changes.
+ * Returns whether the user may conditionally write or delete `key`. This requires `read` permission in
+ * addition to `verb`, because the result of a condition reveals whether the key has changed.
  */
 export function canWrite(rules: readonly Rule[], verb: 'write' | 'delete', key: string): boolean {
   return isPermitted(rules, verb, key) && isPermitted(rules, 'read', key);
@@ -28,7 +29,10 @@ export function canList(rules: readonly Rule[], prefix: string): boolean {
   return readable(rules).some((one) => one.endsWith('*') && prefix.startsWith(one.slice(0, -1)));
 }
 
-/** Returns the sorted readable key patterns under a prefix that the user may not list. */
+/**
+ * Returns the user's readable key patterns that start with `prefix`, sorted. They are shown instead of a
+ * listing if the user may not read all keys with that prefix.
+ */
 export function readablePatternsUnder(rules: readonly Rule[], prefix: string): string[] {
   return [...new Set(readable(rules).filter((one) => one.startsWith(prefix)))].sort();
 }

@@ -42,7 +42,10 @@ export const selectedPartition = computed(() =>
   keyLocation.value.type === 'found' ? keyLocation.value.partition : clickedPartition.value,
 );
 
-/** Selects a partition and clears the entered key. The most recent of the two selections is shown. */
+/**
+ * Selects a partition, and clears the key in the lookup field so that the partition is shown instead of the
+ * key.
+ */
 export function selectPartition(partition: number | null): void {
   pick('', partition);
 }

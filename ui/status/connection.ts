@@ -24,7 +24,10 @@ export class Connection {
   readonly state = signal<ConnectionState>('connecting');
   /** Latest snapshot, or null until the first arrives. */
   readonly snapshot = signal<ClusterSnapshot | null>(null);
-  /** Time since the last event. Null unless the connection is lost and an event was ever received. */
+  /**
+   * Milliseconds since the last event, while the connection is lost. Null while it is not lost, or if no
+   * event was ever received.
+   */
   readonly disconnectedMs = signal<number | null>(null);
   private source: EventSource | null = null;
   private lastId = '';

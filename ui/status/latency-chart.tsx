@@ -17,8 +17,8 @@ const strip = { top: 146, bottom: 172 };
 const minuteStep = 2;
 const markedReasons = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
 /**
- * Number of completed time slots, counted back from the latest, over which the p50, p99 and write rate in the
- * chart's header are computed.
+ * Number of recent intervals (chart data points) that the p50, p99 and write rate in the chart's header
+ * summarize. The current, incomplete interval is not included.
  */
 const figureSlots = 3;
 
@@ -147,8 +147,10 @@ function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
 }
 
 /**
- * Returns the SVG path of the bar chart of request counts below the latency curves. The bar of each time slot
- * extends from the count `from` to the count `to`.
+ * Returns the SVG path of the request count bars below the latency curves, with one bar per time interval.
+ *
+ * @param from - Returns the count at which an interval's bar starts, so that bars can be stacked.
+ * @param to - Returns the count at which the bar ends.
  */
 function barsOf(slots: readonly LatencySlot[], max: number, from: ValueOf, to: ValueOf): string {
   const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / max;

@@ -76,7 +76,13 @@ export function consecutiveRuns(length: number, holds: (index: number) => boolea
 
 const pageStep = 16;
 
-/** Returns the partition that a key press selects, starting from `now`, or null for a non-navigation key. */
+/**
+ * Implements keyboard navigation in the ring diagram. Returns the partition to select after `key` is pressed,
+ * or null if it is not a navigation key.
+ *
+ * @param now - The currently selected partition.
+ * @param last - The highest partition number.
+ */
 export function nextPartition(key: string, now: number, last: number): number | null {
   const steps: Record<string, number> = {
     ArrowRight: now + 1,

@@ -256,8 +256,10 @@ function bandPath(wanted: PartitionState): string {
 }
 
 /**
- * Returns the SVG path of arcs at `radius` over the segments that contain a partition for which `predicate`
- * is true. Each arc is shortened at both ends by `space`, a fraction of a segment.
+ * Returns an SVG path that marks, with arcs at `radius`, the ring segments that contain a partition matching
+ * `predicate`.
+ *
+ * @param space - The gap to leave at each end of an arc, as a fraction of one segment.
  */
 function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radius: number, space = 0.08) {
   const { length } = segments.value;

@@ -71,8 +71,11 @@ export class LogArchiveSession {
   }
 
   /**
-   * Transfers this log archiving session to a new controller, which knows it under the ID `run`. The session
-   * stops reading log entries, and reports the files that it has uploaded to the new controller.
+   * Transfers this log archiving session to a new controller. The session stops reading log entries, and
+   * resends its list of uploaded files.
+   *
+   * @param run - The ID that the new controller uses for this session.
+   * @param report - Sends a report to the new controller.
    */
   gather(run: string, report: (report: LogArchiveReport) => void): void {
     this.run = run;
@@ -161,8 +164,9 @@ export class LogArchiveSession {
   }
 
   /**
-   * Tells the child process to close and upload its current file, if the controller requested that and all
-   * log entries that the file must include have been sent.
+   * Executes the controller's pending `seal` command, which makes the child process close and upload its
+   * current archive file. Does nothing until the child has been sent all log entries that the file must
+   * include.
    */
   private seal(): void {
     const isBehind = ({ partition, seq }: PartitionPosition) =>

@@ -170,9 +170,10 @@ export class LogArchiver {
   }
 
   /**
-   * Checks that the files on which a new restore point depends still exist in the backup target. Returns
-   * false if the previous restore point is missing. An unusable base backup is reported to the controller
-   * instead.
+   * Checks that the backup target still has the files on which a new restore point depends.
+   *
+   * @returns False if the new restore point continues a previous one that is missing. If the full backup on
+   *   which it is based is unusable, that is reported to the controller but does not affect the result.
    */
   private async checkDependencies(command: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { number, continues, base } = command;

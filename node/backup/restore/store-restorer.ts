@@ -115,8 +115,9 @@ export class LocalStoreRestorer implements Restorer {
   }
 
   /**
-   * Handles a new ring configuration. If the configuration assigns replicas to restored database files,
-   * restarts the worker to use those files. Otherwise deletes all restored files.
+   * Decides from a new ring configuration whether the database files restored from a backup are needed. If
+   * the ring assigns replicas to them, and none to the current files, restarts the worker to switch to them.
+   * Otherwise deletes them.
    *
    * @param storeId - The ID of the database files that the worker is currently using.
    */

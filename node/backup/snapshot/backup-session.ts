@@ -78,8 +78,8 @@ export class BackupSession {
   }
 
   /**
-   * Returns the log position at which a partition's backup ends. If the controller gave none (`seq` is 0),
-   * this is the replica's current commit position. A fixed end is needed because clients may keep writing.
+   * Returns the log position at which a partition's backup ends: `seq` from the controller's command, or the
+   * replica's current commit position if `seq` is 0. The end must be fixed because clients may keep writing.
    */
   private resolveEndSeq({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
     return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };

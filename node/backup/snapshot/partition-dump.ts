@@ -113,9 +113,10 @@ export class PartitionDumper {
 }
 
 /**
- * Returns a function that copies one slice of rows following a key, verifies their checksums, and returns the
- * last key, or null if no rows remain. The copy runs inside SQLite, which is much faster than passing each
- * row through JavaScript.
+ * Returns a function that copies the next batch of a partition's rows into a backup file and verifies their
+ * checksums. The function returns the last key that it copied, or null if no rows remain.
+ *
+ * The copy runs inside SQLite, which is much faster than passing each row through JavaScript.
  */
 function createSliceCopier(partition: number, slot: number, file: DataFileBuilder) {
   const { database } = file;

@@ -28,9 +28,9 @@ import { notApplied } from '../../../core/replication/primary/admission.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**
- * Minimum difference between two request IDs that are assumed to come from different starts of the sending
- * process. A process's first ID is the wall-clock time in milliseconds times 1,000, so this value corresponds
- * to one second.
+ * Minimum distance between two request IDs that indicates that the sending worker restarted between them. A
+ * worker's first request ID is its start time in milliseconds times 1,000, so this distance corresponds to
+ * one second.
  */
 const minBootDistance = 1_000_000;
 const maxTrackedBoots = 4;

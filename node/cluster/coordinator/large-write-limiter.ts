@@ -11,13 +11,14 @@ import type { WriteCallback } from '../../../core/replication/state/effect.js';
 import { notApplied } from '../../../core/replication/primary/admission.js';
 
 /**
- * Target commit latency of large writes, as a fraction of the request deadline. When commits are slower,
- * fewer large writes are admitted concurrently.
+ * Target commit latency of large writes, as a fraction of the request timeout. When commits are slower, fewer
+ * large writes are admitted concurrently.
  */
 const targetShare = 1 / 20;
 /**
- * Time that a queued large write must have left before its deadline to be admitted, as a fraction of the
- * request timeout. It varies between these bounds with the recent commit latency.
+ * Bounds on the time that a large write must have left before its deadline in order to leave the admission
+ * queue, as fractions of the request timeout. Within these bounds, the required time follows the recent
+ * commit latency.
  */
 const commitShare = { min: 1 / 2, max: 9 / 10 };
 /** Safety factor applied to the latest commit latency, because the next commit may be slower. */
@@ -25,8 +26,9 @@ const commitSlack = 1.5;
 /** How long the latest commit latency is used as an estimate, in milliseconds. */
 const estimateTtlMs = 10_000;
 /**
- * Fraction of the request deadline after which an uncommitted large write no longer counts against the
- * concurrency limit. Otherwise a partition without a quorum would block the writes of other partitions.
+ * Time after which an uncommitted large write is considered stuck, as a fraction of the request timeout.
+ * Stuck writes do not count against the concurrency limit, so that a partition without a quorum cannot block
+ * writes to other partitions.
  */
 const stuckShare = 1 / 4;
 /**
@@ -92,8 +94,8 @@ export class LargeWriteLimiter {
   }
 
   /**
-   * Returns whether a large write is so close to its deadline that any primary would reject it instead of
-   * admitting it from the queue of waiting large writes.
+   * Returns whether a large write has less time left before its deadline than any primary requires of a
+   * queued large write.
    */
   isTooLate(timeLeftMs: number): boolean {
     return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.min;

@@ -17,9 +17,11 @@ export class OutboundForwards {
    */
   private readonly pending = new Map<number, Request>();
   /**
-   * The unanswered earlier attempts of forwarded reads that have since been sent again, keyed like `pending`.
-   * The response to any attempt is valid, because each was served while the client was waiting. Without this,
-   * no read would complete if the primary were consistently slower than the retry timeout.
+   * Earlier attempts of forwarded reads that were resent for lack of a response. The map has the same keys as
+   * `pending`.
+   *
+   * A late response to an earlier attempt is still accepted, because it was served while the client was
+   * waiting. Otherwise no read would complete if the primary always took longer than the retry timeout.
    */
   private readonly superseded = new Map<number, { request: ReadRequest; peer: WorkerId }>();
   /**

@@ -55,7 +55,8 @@ export interface ReadRequest extends RequestState {
   operation: ReadOperation;
   done: ReadCallback;
   /**
-   * Numbers of the earlier messages that forwarded this read and got no response before it was sent again.
+   * Identifies the earlier attempts to forward this read, which got no response in time. A late response to
+   * one of them is still accepted.
    */
   supersededAttempts: readonly number[];
 }

@@ -9,8 +9,8 @@ import type { Limits } from '../../../core/limits.js';
 /** Time within which all requests buffered during a pause are assumed to have been read, in milliseconds. */
 const catchUpMs = 1_000;
 /**
- * Minimum duration of a process pause that counts as a stall, as a fraction of the time for which idempotency
- * keys are retained. The fraction is small because clients keep retrying for most of that time.
+ * Threshold above which a pause of this process counts as a stall, as a fraction of the retention time of
+ * idempotency keys. It is small because client retries can use up most of the retention time.
  */
 const thresholdShare = 1 / 6;
 

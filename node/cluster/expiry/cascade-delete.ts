@@ -151,11 +151,14 @@ export class CascadeDeleter {
   }
 
   /**
-   * Submits a transaction that deletes one batch of dependent keys, immediately followed by the client's
-   * request to delete their owner key. The transaction includes the request's conditions, and no other write
-   * can come between the two. A request whose conditions fail therefore deletes no dependent keys.
+   * Deletes one batch of dependent keys, and submits the client's request to delete their owner key
+   * immediately afterwards.
    *
-   * @param onBatch - Called if the request was not applied. Any other outcome is reported to the client.
+   * The batch is a transaction that repeats the conditions of the client's request, and no other write can
+   * come between the two. If those conditions fail, no dependent keys are deleted.
+   *
+   * @param onBatch - Receives the result of the batch if the client's request was not applied. Otherwise the
+   *   outcome of the request is reported to the client.
    */
   private submitWithRequest(cascade: Cascade, batch: Transaction, onBatch: BatchCallback): void {
     const { partition, epoch, operation } = cascade;
@@ -252,8 +255,9 @@ function addsDependents(operation: WriteOperation): boolean {
 }
 
 /**
- * Adds operations that delete the dependent keys of one owner key to a transaction. It also adds conditions
- * that make the transaction fail, and be retried, if the owner key has changed or has gained dependent keys.
+ * Extends the transaction `batch` so that it deletes keys that depend on `owner`, that is, keys that must be
+ * deleted together with it. Added conditions make the transaction fail if `owner` has changed or has gained
+ * dependent keys in the meantime. The caller then retries.
  */
 function addDependentDeletes(batch: Transaction, owner: BlockingOwner, { rows, next }: RangeChunk): void {
   const { conditions, operations } = batch;

@@ -85,10 +85,7 @@ export class ExpirySweeper {
     }
   }
 
-  /**
-   * Whether the sweeper is idle, which is the case unless a deletion of dependent keys is waiting to be
-   * retried.
-   */
+  /** Whether the expiry sweeper is idle. False while a cascading delete is waiting to be retried. */
   get isIdle(): boolean {
     return this.cascades.isIdle;
   }

@@ -21,8 +21,8 @@ import { oncePerIteration } from '../event-loop-budget.js';
 export const changesRpcKind = 'changes';
 
 /**
- * Maximum time to hold back a long-poll response that already has changes, while other partitions of the same
- * request wait for a quorum, in milliseconds.
+ * Maximum time, in milliseconds, that a long-poll response with changes is delayed because the leadership of
+ * another polled partition is still being confirmed.
  */
 const quorumWaitMs = 1_000;
 
@@ -153,9 +153,10 @@ export class ChangeFeedServer {
 }
 
 /**
- * Converts the result of reading a partition's log to its element in the long-poll response, or to null if
- * there is nothing to report. If `wantsPosition` is true, the caller asked for the current log position,
- * which is reported even without entries.
+ * Converts the result of reading a partition's log to that partition's part of a long-poll response.
+ *
+ * @param wantsPosition - Whether the caller asked for the current log position.
+ * @returns Null if there are no new entries and the position was not requested.
  */
 function toPartitionChanges(
   partition: number,

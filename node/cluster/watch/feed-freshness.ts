@@ -28,11 +28,14 @@ interface PartitionState {
    */
   deliveredSeq: number | null;
   /**
-   * Latest value of the logical clock `ChangeFeedFreshnessTracker.round` for which the partition is known to be up to
-   * date.
+   * How recently the partition's change feed was verified to be up to date, as a value of the logical clock
+   * `ChangeFeedFreshnessTracker.round`. It is 0 until the first verification.
    */
   confirmedRound: number;
-  /** Value of the logical clock `round` when a check that the partition is up to date was last requested. */
+  /**
+   * When a freshness check of the partition was last requested, as a value of the logical clock
+   * `ChangeFeedFreshnessTracker.round`. A check is outstanding while this exceeds `confirmedRound`.
+   */
   wantedRound: number;
   /**
    * The pending request for the primary's commit position, or null if there is none. `seq` is that position,
@@ -44,9 +47,9 @@ interface PartitionState {
 
 export class ChangeFeedFreshnessTracker {
   /**
-   * A logical clock that advances whenever requests are sent to primaries. It orders freshness checks
-   * relative to writes. If a partition is verified as up to date for the clock value `r`, its watchers have
-   * received every write that was acknowledged while the clock was at most `r`.
+   * A logical clock that advances whenever requests are sent to primaries. Each freshness check is stamped
+   * with its current value. When a check with the stamp `r` succeeds, the partition's watchers have received
+   * every write that was acknowledged before the clock passed `r`.
    */
   round = 1;
   private readonly states = new Map<number, PartitionState>();
@@ -108,8 +111,8 @@ export class ChangeFeedFreshnessTracker {
   }
 
   /**
-   * Returns whether the change feed is verified to be up to date for these partitions. That means that it has
-   * delivered every write that was acknowledged while the logical clock was at most `round`.
+   * Returns whether the change feeds of `partitions` are verified to have delivered every write that was
+   * acknowledged before the logical clock {@link round} passed the given value.
    */
   isConfirmed(partitions: readonly number[], round: number): boolean {
     return partitions.every((partition) => (this.states.get(partition)?.confirmedRound ?? 0) >= round);
@@ -157,8 +160,9 @@ export class ChangeFeedFreshnessTracker {
   }
 
   /**
-   * Marks a partition as up to date once its changes have been delivered up to the commit position that the
-   * primary reported. Then asks the primary again if a newer check was requested.
+   * Advances a partition's freshness check. The check succeeds once the change feed has delivered all changes
+   * up to the commit position that the primary reported. If another check was requested in the meantime, it
+   * is then started.
    */
   private advance(partition: number, state: PartitionState): void {
     const { probe, deliveredSeq } = state;

@@ -34,8 +34,8 @@ export interface SharedChangeFeed {
    */
   requestConfirmation(subscription: Subscription): void;
   /**
-   * Returns the partition whose latest changes are still queued for a subscription, with the log position
-   * just before those changes. Returns null if nothing is queued for the subscription.
+   * Returns the batch of changes that is still queued for a subscription, identified by its partition and the
+   * log position that precedes it. Returns null if nothing is queued.
    */
   undelivered(subscription: Subscription): { partition: number; from: Version } | null;
   /** Discards the changes that are queued for a subscription. */
@@ -44,8 +44,9 @@ export interface SharedChangeFeed {
 
 export class Subscription implements Watch {
   /**
-   * This watch's log position in each partition where it lags behind the shared change feed. Null means that
-   * it will start wherever the shared feed starts.
+   * The partitions in which this watch lags behind the change feed that all watches on the worker share, each
+   * mapped to the watch's own log position. A null position means that the watch starts at the shared feed's
+   * starting position, which is not known yet.
    */
   private readonly behind = new Map<number, Version | null>();
   private readonly catchUpFeed: ChangeFeed;

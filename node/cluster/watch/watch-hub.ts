@@ -16,7 +16,8 @@ import { WatchIndex } from './watch-index.js';
 import { oncePerIteration } from '../event-loop-budget.js';
 
 /**
- * Size of a value that costs as much to send to a watcher as the fixed overhead of one delivery, in bytes.
+ * Number of value bytes that count as one unit of work when changes are delivered to watchers. Sending this
+ * many bytes costs about as much as the fixed overhead of one delivery.
  */
 const bytesPerCostUnit = 16 * 1024;
 /** Approximate memory overhead of each batch of changes that is queued for delivery, in bytes. */

@@ -40,8 +40,9 @@ const maxCachedClients = 10_000;
 const maxCachedFailures = 1_000;
 const secondMs = 1_000;
 /**
- * Delay in milliseconds between clearing the full client cache and reauthorizing all open requests. The cache
- * is what tracks token expiry, so without this check a request of a removed client could outlive its token.
+ * Time after which all open requests are reauthorized once the cache of authenticated clients has overflowed
+ * and been cleared, in milliseconds. Token expiry is tracked only for cached clients, so an open request
+ * could otherwise outlive its token.
  */
 const recheckMs = 10_000;
 

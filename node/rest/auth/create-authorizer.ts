@@ -69,8 +69,9 @@ export function createAuthorizer(
 }
 
 /**
- * Loads the access policy file into the authorizer whenever the file changes. Returns a function that returns
- * the file's current error, if any.
+ * Watches the access policy file, and loads it into the authorizer whenever it changes.
+ *
+ * @returns A function that returns why the file is currently invalid, or '' if it is valid.
  */
 function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger): () => string {
   let current = '';

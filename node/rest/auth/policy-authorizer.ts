@@ -30,7 +30,8 @@ import {
 import { formatPermission, isWriteRequest, requiredPermissions } from './required-permissions.js';
 
 /**
- * The omitted authenticator options default to the system clocks, one worker and generic token instructions.
+ * Options of the policy authorizer. By default, it uses the system clocks, assumes a cluster of one worker,
+ * and adds generic instructions for obtaining a token to authentication errors.
  */
 export interface PolicyAuthorizerOptions extends Partial<AuthenticatorOptions> {
   isInternal: AuthenticatorOptions['isInternal'];
@@ -166,8 +167,8 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   }
 
   /**
-   * Authenticates a request. A loopback connection may need no token, but a token that is sent anyway is
-   * still used, so that users can test its permissions.
+   * Authenticates a request. If the loopback authentication bypass applies, no token is required. A token
+   * that is sent anyway is still used, so that users can test its permissions.
    */
   private authenticate(auth: AuthContext): AuthenticatedClient {
     const { authorization, isLocal, address, authCache = { authorization: null, client: null } } = auth;

@@ -10,7 +10,7 @@ class TokenBucket {
   private tokens: number;
 
   constructor(
-    /** Refill rate, which may be changed at any time. */
+    /** Refill rate, in tokens per second. It may be changed at any time. */
     public perSecond: number,
     private at: number,
   ) {

@@ -219,8 +219,8 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
 }
 
 /**
- * Throws if the request has a query parameter that is valid for its HTTP method but cannot be combined with
- * the parameter `selector`.
+ * Rejects query parameters that cannot be combined with `selector`, the parameter that selects the kind of
+ * request. Only `key` and the parameters in `options` are allowed with it.
  */
 function rejectOthers(parameters: Parameters, selector: string, options: readonly string[]): void {
   const other = [...parameters.keys()].find((name) => !['key', selector, ...options].includes(name));

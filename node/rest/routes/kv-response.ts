@@ -28,8 +28,8 @@ export const errorCodes: Record<NotAppliedReason, ErrorCode> = {
 };
 
 /**
- * The error message for each requirement that a write can have without a conditional header, such as that its
- * owner key exists.
+ * Error messages for a write that failed on an implicit precondition, such as a missing owner key, rather
+ * than on a conditional header. Indexed by the cause of the failure.
  */
 export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
   noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',

@@ -76,7 +76,10 @@ export class FixedLengthBody implements Body {
   }
 }
 
-/** Limits for chunk size lines and trailer fields. Chunk extensions and trailers are ignored. */
+/**
+ * Maximum length of a chunk size line or a trailer line in a chunked body, in bytes. Chunk extensions and
+ * trailers are accepted but ignored.
+ */
 const lineBytesMax = 256;
 const trailerLinesMax = 32;
 const chunkSize = /^([0-9A-Fa-f]{1,8})[ \t]*(?:;[\t\x20-\x7e\x80-\xff]*)?$/;

@@ -77,8 +77,8 @@ export class ResponseWriter {
 }
 
 /**
- * Size up to which a response is exempt from the limit on buffered responses. The connection limit already
- * bounds the total size of such responses.
+ * Maximum size of a response that does not count toward the memory limit for unread responses, in bytes. The
+ * connection limit already bounds the memory that such small responses can use.
  */
 const smallBytes = 16 * 1024;
 const buffersFull = 'The response buffers are full because too many clients read slowly.';

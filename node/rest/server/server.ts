@@ -27,15 +27,15 @@ export interface HttpServerOptions extends ConnectionOptions {
 
 const sweepMs = 250;
 /**
- * Number of connections that are accepted beyond the connection limit. They can only receive an `overloaded`
- * error or use non-data routes.
+ * Number of extra connections that the server accepts above its connection limit. On these connections, data
+ * requests receive an `overloaded` error, while other routes still work.
  */
 const spareConnections = 256;
 /** At shutdown, the listener closes once no client has connected for this long. */
 const quietMs = 50;
 /**
- * Time limit for each of two shutdown steps, in milliseconds: waiting for a pause in new connections, and
- * waiting for a last request on idle connections.
+ * Maximum duration of each waiting phase of a graceful shutdown, in milliseconds. The server first waits for
+ * new connections to stop arriving, and then for requests in transit on idle connections.
  */
 const graceMsMax = 500;
 

@@ -32,10 +32,11 @@ export class DeferredRows {
   }
 
   /**
-   * Removes the rows that need not wait any longer, because the keys in `written` are being stored.
+   * Removes the deferred rows that are affected by storing the keys in `written`.
    *
-   * @returns `released` contains the rows whose owner key is in `written`; they can now be stored.
-   *   `superseded` counts the rows that were dropped, because a later row writes the same key.
+   * @returns `released`: the rows whose owner key is in `written`, which can now be stored. `superseded`: the
+   *   number of rows that were dropped because their own key is in `written`, so that a later row replaces
+   *   them.
    */
   release(written: ReadonlySet<string>): { released: ImportRow[]; superseded: number } {
     const released: ImportRow[] = [];

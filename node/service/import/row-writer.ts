@@ -57,8 +57,8 @@ export interface RowWriterOptions {
 interface PendingRow {
   row: ImportRow;
   /**
-   * Set if the store could not tell whether an earlier write of this row was applied. It is the outcome to
-   * count if that write turns out to have been applied.
+   * The outcome that an earlier write of this row would have had, if that write ended with an unknown result.
+   * It is counted if the write turns out to have been applied. Null if there was no such write.
    */
   uncertain: RowOutcome | null;
 }
@@ -217,9 +217,10 @@ export class RowWriter {
 }
 
 /**
- * Prepares a row whose owner key was missing, so that it can be written again once that key exists. The
- * failure may have been stored under the row's idempotency key and would be replayed, so in that case the row
- * gets a new one.
+ * Prepares a row for a second write, after the first failed because the row's owner key did not exist yet.
+ *
+ * If a later row may write the same key, the row gets a new idempotency key. The failure may have been stored
+ * under the old one, and would be returned again.
  */
 function forResend(row: ImportRow): ImportRow {
   if (row.mayBeOverwritten !== true) return row;

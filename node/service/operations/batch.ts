@@ -77,10 +77,12 @@ export const batch: Operation<BatchCommand, BatchResult> = {
 /**
  * Returns a function that runs one operation of a batch.
  *
- * If the batch has an idempotency key, the function also keeps the writes to each key in order across
- * retries. A retry skips the writes that were already applied, so an earlier write of the same key must never
- * be applied after them. To that end, it records writes that changed nothing, and fails the remaining writes
- * of a key after a temporary failure.
+ * If the batch has an idempotency key, a retry skips the writes that were already applied. An earlier write
+ * of the same key must not take effect during that retry, because it would overwrite a later one. The
+ * function prevents this in two ways:
+ *
+ * - It stores the results of writes that changed nothing, so that a retry skips them too.
+ * - After a write fails temporarily, it fails the remaining writes of that key.
  */
 function itemRunner(items: readonly BatchItem[], caller: Caller, context: OperationContext) {
   const lastWrites = new Map<string, BatchItem>();

@@ -127,8 +127,9 @@ class RangeDeletion {
 }
 
 /**
- * Returns a query that finds the owner keys from `first` to `last`. It lists the internal row that each key
- * with dependent keys has (`dependentsMarkerKey`).
+ * Returns a query that finds which keys between `first` and `last` are owner keys, whose deletion also
+ * deletes other keys. The query lists the internal marker row that every owner key has (see
+ * `dependentsMarkerKey`).
  */
 function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
   // Owners are shorter than the limit, so a truncated bound selects the same ones.

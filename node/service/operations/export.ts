@@ -84,8 +84,11 @@ async function readPage(
 }
 
 /**
- * Returns the remaining TTL of each owner key of `rows` (a key with which a row is deleted). The map is
- * indexed by the owner key as a string, and its values are as for {@link readRemainingTtl}.
+ * Looks up the remaining TTLs of the owner keys that `rows` reference. A row expires together with its owner
+ * key.
+ *
+ * @returns A map from each owner key, as a string, to its TTL in milliseconds. The value is Infinity if the
+ *   owner key has no TTL, and null if it does not exist.
  */
 async function readOwners(store: PageReader, rows: RowWithExpiry[]): Promise<Map<string, number | null>> {
   const times = new Map<string, number | null>();

@@ -13,8 +13,11 @@ export interface GetVersionCommand extends ReadConditions {
 export type GetVersionResult =
   | ReadResult
   /**
-   * The key has no value in the requested version, because the write with that version deleted the key, wrote
-   * another key, or is older than the retained history.
+   * The requested version of the key has no value. `cause` gives the reason:
+   *
+   * - `deleted`: that version is a deletion of the key.
+   * - `otherKey`: that version belongs to a write of another key.
+   * - `compacted`: that version is older than the retained history.
    */
   | { type: 'noValue'; cause: 'deleted' | 'otherKey' | 'compacted' };
 

@@ -24,8 +24,8 @@ export interface HistoryCommand {
 export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /**
- * How much one history lookup counts toward the concurrency limit of `KeyOrderedBatchExecutor`, where a write
- * counts as 1. With the default limit, four lookups run at once. A worker accepts only a few concurrent
+ * Weight of one history lookup against the batch concurrency limit, where a write counts as 1. With the
+ * default limit, four lookups run at once. The weight is high because a worker accepts only a few concurrent
  * history reads.
  */
 const lookupWeight = 64;

@@ -18,10 +18,12 @@ export interface RedriveCommand extends IdempotentCommand {
 }
 
 /**
- * The result of moving a dead-lettered job back to its queue. `job` is the job's key in the queue.
+ * The result of moving a dead-lettered job back to its queue.
  *
- * `blocked` means that this key already exists, or that the job is linked to another key for joint deletion
- * (it has an owner key, or is the owner of other keys).
+ * - On success, `job` is the job's key in the queue.
+ * - `absent`: the job is not in the dead-letter queue.
+ * - `blocked`: the destination key already exists, or the job takes part in a cascading delete as an owner
+ *   key or a dependent key.
  */
 export type RedriveResult =
   (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;

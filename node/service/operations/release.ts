@@ -27,8 +27,8 @@ export interface ReleaseCommand extends IdempotentCommand {
    */
   retry: number | 'backoff' | 'cancel';
   /**
-   * Lower bound for the number of times that the job has been delivered, from which the `backoff` delay is
-   * computed. A client that has overwritten the job needs it, because a put resets the stored count.
+   * Minimum delivery count to assume when the `backoff` delay is computed. A put resets the job's stored
+   * delivery count, so a client that has overwritten the job passes the count here.
    */
   minAttempt?: number | undefined;
 }
@@ -84,8 +84,8 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
 /**
  * Returns whether `deadLetter` is the key that `job` gets in the dead-letter queue.
  *
- * The stored result that a retry receives must be checked this way. An idempotency record that is not scoped
- * to a key is matched only by a checksum, which a client can forge, so it could contain another client's key.
+ * Use it to check the stored result of a retried request before returning it. Some stored results are matched
+ * to the request only by a checksum, which a client can forge to obtain the key of another client's job.
  */
 function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
   const original = originalJobKey(deadLetter);

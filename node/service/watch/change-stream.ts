@@ -69,7 +69,10 @@ export class ChangeStream implements WatchSink {
     this.watch.stop();
   }
 
-  /** Returns the cursor that follows all delivered changes; null unless the stream is live. */
+  /**
+   * Returns the cursor from which a client can resume after the changes delivered so far. Returns null while
+   * the stream is starting or listing existing keys, and after it has closed.
+   */
   cursor(): string | null {
     return this.phase === 'following' ? this.currentCursor() : null;
   }

@@ -48,8 +48,9 @@ function withoutOverlaps(filters: Filters): Filters {
 export class InitialListing {
   isFinished = false;
   /**
-   * The sequence number of the listed version of each key that was written after the watch started. The watch
-   * also reports those writes as changes, which must be skipped.
+   * For each key that was written between the start of the watch and the listing, the sequence number of the
+   * listed version. The watch skips the key's changes up to that number, because the listing already reflects
+   * them.
    */
   private readonly listedSeqs = new Map<string, number>();
   /** The remaining ranges, each with the prefix that all of its keys share. */

@@ -17,8 +17,8 @@ export type PollResult =
  */
 const startTimeoutMs = 5_000;
 /**
- * A long poll that waits at least this long does not ask the primaries to confirm their leadership when it
- * starts. The change feed obtains that confirmation in the background during the wait.
+ * Minimum wait time, in milliseconds, at which a long poll skips its initial leadership check with the
+ * primaries. During a wait of this length, the periodic background check confirms their leadership anyway.
  */
 const lazyWaitMsMin = 5_000;
 

@@ -15,7 +15,10 @@ export interface WatchCommand {
   type: 'watch';
   watched: (WatchTarget & { bytes: Uint8Array })[];
   hasValues: boolean;
-  /** Delivers the existing keys if there is no cursor, or if the history since the cursor was compacted. */
+  /**
+   * Whether the watch first delivers all existing keys. It does so only if it cannot resume from a cursor:
+   * either none was given, or the changes since that cursor have been compacted.
+   */
   isInitial: boolean;
   /** The cursor to resume from; '' to start at the current position. */
   since: string;
@@ -42,8 +45,8 @@ export type WatchScope = ResolvedWatch & Pick<OperationContext, 'store' | 'clock
  */
 const partitionsMax = 2_048;
 /**
- * A log position that no entry has, so that a watch from it fails as if its history had been compacted. Real
- * replication epochs are derived from the clock, so they are never 1.
+ * A log position that never exists. A watch that starts from it fails as if its history had been compacted.
+ * No entry has epoch 1, because real epoch numbers are derived from the wall clock and are much larger.
  */
 const unknownPosition = { epoch: 1, seq: 1 };
 
@@ -96,8 +99,8 @@ function partitionsOf({ watched }: WatchCommand, partitionCount: number): readon
 let cachedPartitions: readonly number[] = [];
 
 /**
- * Returns the numbers of all partitions. The array is cached, so that watches can share their log positions
- * and cursor.
+ * Returns the numbers of all partitions. Repeated calls return the same array, because the caches of watch
+ * positions and cursors compare it by identity.
  */
 function allPartitions(count: number): readonly number[] {
   if (count > partitionsMax)

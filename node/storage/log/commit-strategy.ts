@@ -16,8 +16,8 @@
 /** Number of commits whose durations are sampled before the disk's speed is evaluated again. */
 const windowSize = 32;
 /**
- * Index, in the sorted commit durations, of the sample used as the disk's latency. It is one of the fastest,
- * because slower samples may reflect CPU starvation instead of the disk.
+ * Selects which of the sampled commit durations represents the disk's latency: its index when they are sorted
+ * in ascending order. A low index is used because slow commits may be caused by CPU starvation.
  */
 const latencyRank = 2;
 /**
@@ -27,8 +27,8 @@ const latencyRank = 2;
 const fastDiskMs = 1;
 const slowDiskMs = 1.5;
 /**
- * Index, in the sorted commit durations, of the sample used as the tail latency. Commits run on the main
- * thread only while that sample is below `maxTailLatencyMs`.
+ * Selects which of the sampled commit durations represents the tail latency: its index when they are sorted
+ * in ascending order. Commits run on the main thread only while the tail latency is below `maxTailLatencyMs`.
  */
 const tailRank = 24;
 const maxTailLatencyMs = 10;
@@ -43,12 +43,15 @@ const stallMs = 250;
  */
 const suspensionFactor = 100;
 const maxSuspensionMs = 3_600_000;
-/** Thresholds for a large batch, which always goes to the writer thread. */
+/**
+ * Number of commands at which a batch counts as large. Large batches are always committed on the writer
+ * thread.
+ */
 const largeBatchCommands = 128;
 const largeBatchBytes = 256 * 1024;
 /**
- * Minimum duration at which the commit of a large batch is counted as evidence of a slow disk, in
- * milliseconds. Shorter durations can be explained by the batch's size.
+ * Minimum commit duration, in milliseconds, for a large batch to be included in the disk latency samples.
+ * Shorter commits are ignored, because their duration reflects the size of the batch rather than the disk.
  */
 const largeBatchSampleMs = 2_000;
 

@@ -45,7 +45,9 @@ const truncatedFlag = 1;
 
 export interface BlockHeader {
   record: number;
-  /** Zero-based index of this block within its record, which consists of `pieces` blocks. */
+  /**
+   * Zero-based index of this block among the blocks of its record (a group of log entries stored together).
+   */
   piece: number;
   pieces: number;
   items: number;
@@ -222,8 +224,9 @@ export class MultiBlockRecordBuilder {
 }
 
 /**
- * Copies log entries into consecutive blocks. The first block also stores the descriptors of all entries.
- * `first` is the number of bytes that this leaves in that block for entry data.
+ * Copies log entries into consecutive blocks, and writes the descriptors of all entries into the first block.
+ *
+ * @param first - The capacity of the first block for entry data, in bytes, excluding the descriptors.
  */
 function copyEntries(entries: readonly PartitionEntry[], blocks: readonly Uint8Array[], first: number): void {
   let piece = 0;

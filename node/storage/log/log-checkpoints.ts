@@ -5,7 +5,10 @@
 
 /** Size of a WAL frame: one page and its header. */
 const frameBytes = 4_096 + 24;
-/** Estimated WAL growth per commit besides blocks, for occasional pages of the small tables. */
+/**
+ * Estimated number of bytes that each commit adds to the WAL in addition to its log blocks. It accounts for
+ * occasional updates of the metadata tables.
+ */
 const commitOverheadBytes = frameBytes;
 /**
  * Maximum size of the WAL while a background checkpoint lags behind, as a multiple of the WAL's target size.

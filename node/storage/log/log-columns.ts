@@ -32,8 +32,9 @@ export interface LocalStoreOwnerRow {
    */
   deploymentId: string;
   /**
-   * Number of transactions that changed a replica's promised or synced replication epoch. It is part of
-   * `LogState.position`, the counter that reveals a log file that was replaced by an older copy.
+   * Number of transactions that changed the replication epoch that a replica has promised to follow or has
+   * synchronized with. It contributes to `LogState.position`, which detects that the log file was replaced by
+   * an older copy.
    */
   changes: number;
 }

@@ -88,8 +88,8 @@ function isBelowPromise(replica: LogReplica | undefined, epoch: number): boolean
 }
 
 /**
- * Returns whether the entries continue contiguously from `lastSeq`. With `contiguous-prefix` disabled for
- * mutation testing, gaps are accepted but overlaps are not.
+ * Returns whether the entries have consecutive sequence numbers starting at `lastSeq + 1`. If a mutation test
+ * has disabled the safety rule `contiguous-prefix`, the numbers only need to increase.
  */
 function isContiguous(lastSeq: number, entries: readonly Entry[]): boolean {
   let previous = lastSeq;

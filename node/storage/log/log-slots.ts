@@ -76,8 +76,8 @@ export class LogBlockAllocator {
   private multiBlock: { number: number; record: LogRecord } | null = null;
   private readonly multiBlockBuilder = new MultiBlockRecordBuilder();
   /**
-   * The record numbers that the current transaction allocated. This and the next three fields are used to
-   * undo the transaction's allocations on rollback.
+   * Numbers of the records (groups of log entries) that the current transaction has started, so that a
+   * rollback can discard them.
    */
   private readonly startedRecords: number[] = [];
   private readonly takenSlots: number[] = [];
@@ -148,8 +148,9 @@ export class LogBlockAllocator {
   }
 
   /**
-   * The lowest record number that a future log entry can get. All existing entries have lower numbers, except
-   * those in a record that is still being filled.
+   * A lower bound on the record number of any log entry that is added from now on. A record is a numbered
+   * group of entries. This is the number of the record being filled, or of the next record if none is being
+   * filled.
    */
   get next(): number {
     return this.multiBlock?.number ?? this.open?.record ?? this.nextRecord;

@@ -298,8 +298,9 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Persists a read lease duration if it is the longest so far. Otherwise rewrites an unchanged row, because
-   * the `lease` log command is also used to test whether the disk accepts writes.
+   * Persists a read lease duration if it is the longest so far. Otherwise rewrites an existing row without
+   * changing it. A write is needed in both cases, because the `lease` log command also serves as a test of
+   * whether the disk accepts writes.
    */
   saveLeaseDuration(leaseMs: number): void {
     if (leaseMs > this.storeRow.leaseMs) this.changeStore({ leaseMs });
@@ -386,9 +387,11 @@ export class LogState implements LogTransaction {
 }
 
 /**
- * Adds a log entry that was loaded from the file to the index. Returns `next` if the entry is in sequence,
- * `later` if it follows a gap, and `nowhere` if it cannot be indexed. A gap is reported as `next` if the
- * safety rule `contiguous-prefix` is disabled for mutation testing.
+ * Adds a log entry that was loaded from the file to the index.
+ *
+ * @returns `next` if the entry directly follows the previous one, `later` if there is a gap before it, and
+ *   `nowhere` if its position is invalid and it was not indexed. Mutation tests can disable the safety rule
+ *   `contiguous-prefix`, in which case a gap also yields `next`.
  */
 function indexEntry(index: EntryIndex, record: number, seq: number): 'next' | 'later' | 'nowhere' {
   const expected = index.lastSeq + 1;

@@ -33,8 +33,8 @@ const maxRecordsPerBlock = 1_000;
 const maxResultBytesPerBlock = 1024 * 1024;
 
 /**
- * Returns the hash under which an idempotency record is indexed. Only the part of the record's ID that
- * `recordIdScope` returns is hashed, because lookups compare only that part.
+ * Returns the hash under which an idempotency record is indexed. It covers only the part of the record's ID
+ * that identifies the idempotency key and the data key, because lookups compare only that part.
  */
 export function hashRecordId(recordId: string): number {
   return crc32(recordIdScope(recordId)) | 0;
@@ -133,12 +133,13 @@ export class IdempotencyBlocks {
   }
 
   /**
-   * Evicts expired blocks of idempotency records from one copy of a partition (`slot`), oldest first. A block
-   * is evicted only when its newest record has expired.
+   * Deletes a partition's expired blocks of idempotency records, oldest first. A block is deleted only when
+   * its newest record has expired.
    *
+   * @param slot - The ID under which the table file stores the partition's data.
    * @param count - The current number of records.
-   * @param isDue - Returns whether a record has expired, given its timestamp and the number of records that
-   *   are at least as new.
+   * @param isDue - Returns whether a record has expired. It receives the record's timestamp, and its rank
+   *   counted from the newest record, which has rank 1.
    * @returns The remaining number of records, and the timestamp of the oldest remaining block.
    */
   prune(

@@ -11,7 +11,10 @@ import { hashRecordId, parseIdempotencyBlock } from './idempotency-blocks.js';
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
   slot: number;
-  /** Number of writes to the table file that had been counted when this index was last updated. */
+  /**
+   * The value of the table's write counter when this index was last updated. The index is outdated once the
+   * counter has advanced.
+   */
   upToDateAt: number;
   /** The indexed blocks of idempotency records, in log order. `lastSeq` is a block's last log position. */
   blocks: { lastSeq: number; hashes: Int32Array }[];
@@ -22,7 +25,10 @@ interface PartitionIndex {
   blocksByHash: Map<number, number | number[]>;
 }
 
-/** Number of writes to the table file after which the index of a partition without lookups is evicted. */
+/**
+ * How long a partition's in-memory index is kept without being used for a lookup, measured in writes to the
+ * table file.
+ */
 const maxIdleChanges = 256;
 
 const slotSql = 'SELECT slot FROM replicas WHERE partition = ?';

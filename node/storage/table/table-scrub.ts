@@ -8,7 +8,10 @@ import { isValidIdempotencyBlock } from './idempotency-blocks.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { RowColumns } from './snapshot-record.js';
 
-/** A row's ID and partition, the ID that the key index has for it, and its content. */
+/**
+ * The columns that the corruption check reads for one row. `idByKey` is the row ID found by looking up the
+ * row's key in the index. It equals `id` unless the index is corrupt.
+ */
 type ScrubColumns = [id: number, partition: number | null, idByKey: number | null, ...row: RowColumns];
 type BlockColumns = [id: number, partition: number | null, lastSeq: number, json: string, checksum: number];
 

@@ -26,7 +26,8 @@ import { isCorruptionError, isDiskFullError, isLockError, toStorageError } from 
 import { runWalCheckpoint } from '../wal.js';
 
 /**
- * Fraction of the table file that must be free space for shrinking to start, and at which shrinking stops.
+ * Thresholds for shrinking the table file, as the fraction of the file that is free space. Shrinking starts
+ * at `start` and continues until the fraction falls to `stop`.
  */
 const freeShare = { start: 1 / 4, stop: 1 / 8 };
 /** Minimum free space that is worth reclaiming. */
@@ -44,7 +45,8 @@ const maxSearchedPages = 18_000_000;
  */
 const maxFreeBytes = 8 * 1024 * 1024 * 1024;
 /**
- * Maximum number of bytes moved per second. `scarce` applies if the disk has less than `lowSpaceBytes` free.
+ * Maximum number of bytes that the incremental vacuum moves per second. The `scarce` limit applies if the
+ * disk has less than `lowSpaceBytes` free.
  */
 const stepBytes = { normal: 4 * 1024 * 1024, scarce: 512 * 1024 };
 const lowSpaceBytes = 512 * 1024 * 1024;
@@ -54,8 +56,9 @@ const lowSpaceBytes = 512 * 1024 * 1024;
  */
 const stepSpaceFactor = 4;
 /**
- * Space that must remain for the table after a vacuum step, counting free disk space and free pages. It is a
- * multiple of `DiskCapacity.reserveBytes`, the free space below which new values are rejected.
+ * Minimum space that must remain after a vacuum step, as a multiple of the disk space reserve
+ * (`DiskCapacity.reserveBytes`). Both free disk space and free pages inside the table file count as remaining
+ * space.
  */
 const minReserves = 2;
 /** Maximum size of live data for rebuilding the file, which takes a second or two on most disks. */
@@ -158,7 +161,7 @@ export class TableVacuum {
     return true;
   }
 
-  /** Checkpoints the WAL, which is what actually truncates the file. */
+  /** Checkpoints the WAL. The table file shrinks on disk only when a vacuum step is checkpointed. */
   private checkpoint(): void {
     const result = runWalCheckpoint(this.database, 'PASSIVE');
     this.isCheckpointed = result?.log === result?.checkpointed;

@@ -43,8 +43,10 @@ class TableWriter {
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
   /**
-   * Whether the table file has been written to since its WAL was last truncated (`sinceTruncation`), and
-   * since the periodic background work last ran (`sinceHousekeeping`).
+   * Flags that record whether the table file has been written to:
+   *
+   * - `sinceTruncation`: since its WAL was last truncated.
+   * - `sinceHousekeeping`: since the periodic background work last ran.
    */
   private written = { sinceTruncation: false, sinceHousekeeping: false };
   private readonly stats: StorageStats;

@@ -98,7 +98,10 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
   const sum = (of: (replica: Replica) => number) => () =>
     worker.inspect().reduce((total, replica) => total + of(replica), 0);
   const gaugeSum = (metric: Gauge, of: (replica: Replica) => number) => metrics.gauge(metric, sum(of));
-  /** Registers a gauge that reports the maximum of `of` over the partitions that this worker leads. */
+  /**
+   * Registers a gauge that evaluates the callback `of` for each partition that this worker leads, and reports
+   * the largest result.
+   */
   const gaugeMax = (metric: Gauge, of: (replica: Replica, leader: Leader) => number) =>
     metrics.gauge(metric, () =>
       worker.inspect().reduce((greatest, replica) => {

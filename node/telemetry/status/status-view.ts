@@ -71,7 +71,10 @@ export interface StatusResponse {
    * out of use).
    */
   quarantine: QuarantineTotals;
-  /** The configuration that the responding worker rejects. Omitted if there is none. */
+  /**
+   * The configuration, such as an access policy, that the responding worker has rejected as invalid. Omitted
+   * if there is none.
+   */
   rejectedConfiguration?: (ConfigurationRejection & { worker: WorkerId })[];
   /** The worker that produced this response. */
   reportedBy: WorkerId;

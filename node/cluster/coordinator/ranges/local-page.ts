@@ -24,12 +24,15 @@ import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js
 import { PartitionScan } from './partition-scan.js';
 
 /**
- * Factor by which the first read of each partition exceeds that partition's even share of the page. The
- * margin makes a second read unnecessary in most cases.
+ * Safety factor for the number of rows that a key listing first reads from each partition. The base number is
+ * the page size divided by the number of partitions. The extra rows usually make a second read unnecessary.
  */
 const spareShare = 1.5;
 const spareRows = 3;
-/** Approximate CPU cost of each step of a key listing, in microseconds, charged to the event loop budget. */
+/**
+ * Approximate CPU cost of reading one partition as part of a batched read, in microseconds. Like the costs
+ * below, it is charged to the event loop budget during a key listing.
+ */
 const batchedReadCost = 10;
 const stepCost = 20;
 const rowCost = 1;

@@ -30,8 +30,8 @@ export function mergeRangeResults(
 }
 
 /**
- * Returns the first key, in read order, at which any of the partial results stops short, or null if all are
- * complete.
+ * Returns the key at which a merged listing must stop: the earliest key, in read order, at which one of the
+ * partial results has unread rows. Returns null if all partial results are complete.
  */
 function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean): Uint8Array | null {
   const takesSmallest = isReverse !== isRuleEnabled('partial-results-bound-page');

@@ -57,8 +57,8 @@ class RangeScan {
   /** The workers' responses to the current round of requests. A page of results can take several rounds. */
   private responses: RangeResponse[] = [];
   /**
-   * Partitions that have not yet returned rows for the current round of requests, each with the reason. Null
-   * until this worker has a ring configuration.
+   * The partitions whose rows this listing is still waiting for, each mapped to the reason why they are
+   * missing. Null until this worker has a ring configuration.
    */
   private missing: Map<number, Failure> | null = null;
   private pendingRequests = 0;
@@ -163,10 +163,13 @@ class RangeScan {
   }
 
   /**
-   * Returns how many rows to request from a worker that serves the fraction `share` of the partitions. Keys
-   * are spread evenly, so the worker has about that fraction of a page. The first request adds a margin, so
-   * that a second one is rarely needed. Later requests, and listings with a delimiter, ask for all missing
-   * rows.
+   * Returns how many rows of a listing to request from one worker.
+   *
+   * Keys are spread evenly over partitions, so the first request asks only for the worker's expected share of
+   * the page, plus a margin. Later requests, and listings with a delimiter, ask for all rows that the page
+   * still lacks.
+   *
+   * @param share - The fraction of the listed partitions that the worker serves.
    */
   private rowsWanted(share: number): number {
     const missing = this.query.limit - this.rows.length;
@@ -227,8 +230,8 @@ class RangeScan {
 }
 
 /**
- * Maximum number of concurrent client listings of each kind. Each listing with values holds up to a page of
- * them in memory.
+ * Maximum number of concurrent client listings, by what they return. The limit for values is the lowest,
+ * because each such listing holds up to a page of values in memory.
  */
 const listingsMax = { keys: 256, values: 24, count: 64 };
 
