@@ -30,8 +30,9 @@ export interface ArchivedVersion {
 
 export interface ArchiveOptions extends ConnectionOptions {
   /**
-   * The ID of the cluster whose archive is read, or of one of its timelines (a new one starts after accepted
-   * data loss). Defaults to the running cluster, if the backup target has backups of it.
+   * ID of the cluster whose log archive is read. It may also name one timeline of that cluster (the separate
+   * history that starts after confirmed data loss). Defaults to the running cluster's ID if the backup target
+   * contains backups with that ID.
    */
   sourceCluster?: string;
 }

@@ -13,11 +13,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export interface CommandIdentity {
   pid: number;
   /**
-   * A random ID that an interactive command has in its environment, by which its descendants are found. Null
-   * for a non-interactive command, which is found by its own session instead.
+   * A random ID in the environment of an interactive command. Child processes inherit it, which identifies
+   * them as part of the command. Null for a non-interactive command, whose processes are identified by their
+   * session ID.
    */
   marker: string | null;
-  /** The CLI's process ID. An interactive command shares its session. */
+  /** The CLI's process ID. An interactive command runs in the same session as the CLI. */
   parentPid: number;
 }
 

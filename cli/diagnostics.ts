@@ -30,8 +30,8 @@ export interface StatusResponse {
     settling?: number;
   };
   /**
-   * The configuration that workers have rejected, such as an access policy. `reason` is present only in a
-   * worker's response, and only for that worker's own rejections.
+   * One entry for each configuration item, such as an access policy, that a worker has rejected. `reason` is
+   * set only if the rejecting worker itself served this response.
    */
   rejectedConfiguration?: { worker: string; kind: string; reason?: string }[];
   reportedBy: string;

@@ -28,7 +28,9 @@ export class DirectoryMirror {
    * The file names seen so far while the watch lists the existing keys; null once that listing is complete.
    */
   private listed: Set<string> | null = new Set();
-  /** The values that cannot be written yet because a directory has the name of their file, by file name. */
+  /**
+   * Values whose file cannot be created yet because a directory exists at the same path, by relative path.
+   */
   private readonly shadowed = new Map<string, Uint8Array>();
 
   private constructor(
@@ -102,8 +104,8 @@ export class DirectoryMirror {
   }
 
   /**
-   * Removes a file and the directories that become empty. If a removed directory had the name of a key's
-   * file, that file is then written.
+   * Removes a file, and any parent directories that become empty. If a removed directory was blocking the
+   * file of another key (see `shadowed`), writes that file.
    */
   private async remove(name: string): Promise<void> {
     if ((await this.kindOf(name)) === 'file') await rm(this.pathOf(name));
@@ -161,7 +163,10 @@ function parentsOf(name: string): string[] {
   return parent === '.' ? [] : [parent, ...parentsOf(parent)];
 }
 
-/** Returns the relative path for a key, or undefined if it has none that stays inside the directory. */
+/**
+ * Returns the relative file path for a key. Returns undefined if a segment of the key is not a safe file
+ * name, for example because it is empty, `..` or too long.
+ */
 function fileNameOf(key: string): string | undefined {
   const parts = key.split('/');
   const isValid = parts.every(

@@ -42,7 +42,10 @@ export interface CommandExit {
 const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGALRM'] as const;
 /** Time between SIGTERM and SIGKILL for processes that are left after the command has exited. */
 const leftoverGraceMs = 5_000;
-/** Lists the IDs of all enclosing interactive commands, because `kvorum lock` can be nested. */
+/**
+ * Name of the environment variable that identifies the processes of an interactive command. Its value is a
+ * comma-separated list with one ID per enclosing command, because `kvorum lock` can be nested.
+ */
 const markerVariable = '_KVORUM_COMMAND_IDS';
 
 /**

@@ -44,7 +44,10 @@ export class UiProxy {
   private readonly guard = new OriginGuard({});
   private readonly session = newSecret();
   private readonly link = newSecret();
-  /** Secret for opening the browser. Single-use, because other processes can see command-line arguments. */
+  /**
+   * The secret in the sign-in URL that is passed to the browser at launch. It is valid only once, because
+   * other processes can see the browser's command-line arguments.
+   */
   private singleUseLink = newSecret();
   private worker = 0;
   private port = 0;
@@ -175,8 +178,9 @@ export class UiProxy {
 }
 
 /**
- * Returns the headers to forward, using `token` if the request has none. Pass no token for controllers, which
- * need none and do not support TLS.
+ * Returns the request headers to forward. Adds `token` as a bearer token if the request has no
+ * `Authorization` header. Omit `token` for requests to a controller, which needs no token and does not
+ * support TLS.
  */
 function selectHeaders({ headers }: IncomingMessage, token: string | undefined): Record<string, string> {
   const fields = forwardedHeaders.flatMap((name): [string, string][] => {

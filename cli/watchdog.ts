@@ -9,10 +9,16 @@ import type { Writable } from 'node:stream';
 import type { CommandIdentity } from './command-processes.js';
 import { printNotice } from './output.js';
 
-/** One line of the watchdog's input. It replaces the previous line; `null` means that no command is running. */
+/**
+ * An instruction to the watchdog: which command to stop, and when. It is sent as one line of JSON, and
+ * replaces the previous instruction. The line `null` means that no command is running.
+ */
 export interface WatchdogCommand {
   command: CommandIdentity;
-  /** When to send SIGTERM and SIGKILL, by {@link monotonicMs}; null if there is no deadline. */
+  /**
+   * Time at which to send SIGTERM, on the {@link monotonicMs} clock; null if there is no deadline. `killAt`
+   * is the equivalent for SIGKILL.
+   */
   terminateAt: number | null;
   killAt: number | null;
   /** Whether the CLI has already sent SIGTERM. */

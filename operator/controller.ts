@@ -25,8 +25,8 @@ export interface ControllerLogEvent {
 }
 
 /**
- * Factor by which the tick interval grows while the controller is idle. It is small because missed heartbeats
- * are detected only on a tick.
+ * Multiplier for the tick interval while the controller is idle. It must stay small, because a longer
+ * interval delays the detection of missed heartbeats.
  */
 export const idleTickFactor = 4;
 
@@ -59,7 +59,10 @@ export interface ControllerOptions {
   clock: Clock;
   ringStore: RingStore;
   connections: WorkerConnections;
-  /** Stats to update, shared between successive controllers. Defaults to a new instance. */
+  /**
+   * The statistics that this controller updates. Pass the same instance to a replacement controller to keep
+   * the totals. Defaults to a new instance.
+   */
   stats?: OperatorStats;
   observe: (note: ControllerLogEvent) => void;
   /**
@@ -147,9 +150,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Prepares for shutdown by stopping the controller from starting non-urgent work. Returns whether all
-   * partition reconfigurations have completed, including those that the ring configuration records as
-   * pending.
+   * Prepares for shutdown: the controller starts no more non-urgent work. Returns true once no partition
+   * reconfiguration is running or is recorded as pending in the ring configuration.
    */
   finish(): boolean {
     this.machine.finish();

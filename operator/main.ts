@@ -92,7 +92,7 @@ function prepareLocally(): Startup {
 
 type ConnectionOptions = Pick<DialerOptions, 'keys' | 'logger'> & { limits: Limits; metrics: StreamMetrics };
 
-/** Returns the connections of one controller to the workers. */
+/** Creates the manager of a controller's TCP connections to the workers. */
 function connectWorkers(
   self: { id: string; clusterId: string; runId: string },
   { keys, limits, logger, metrics }: ConnectionOptions,

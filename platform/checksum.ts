@@ -6,8 +6,8 @@ export function checksum(bytes: Uint8Array): number {
 }
 
 /**
- * Continues a checksum from `start`. Empty input is special-cased, because zlib treats a buffer without
- * backing memory as a request for the initial value.
+ * Extends the CRC-32 checksum `start` with `bytes`. Empty input is not passed to zlib, which can mistake an
+ * empty buffer for a request to reset the checksum.
  */
 export function continueChecksum(bytes: Uint8Array, start: number): number {
   return bytes.length === 0 ? start : crc32(bytes, start);

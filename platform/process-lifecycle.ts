@@ -16,8 +16,8 @@ import type { Logger } from './logger.js';
 
 export const failureExitCode = 1;
 /**
- * Exit code with which a process asks to be restarted immediately, in order to open different data files. It
- * does not indicate an error.
+ * Exit code that requests an immediate restart. A process uses it when it must switch to different data
+ * files. It does not indicate an error.
  */
 export const restartExitCode = 3;
 

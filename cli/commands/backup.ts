@@ -40,7 +40,8 @@ const backupsPath = '/v1/backups';
 const pollMs = 500;
 const requestTimeoutMs = 5_000;
 /**
- * How long to keep polling an unresponsive controller. It still tracks the backup unless it has restarted.
+ * How long to keep polling for a backup's progress while the controller does not respond, in milliseconds.
+ * The backup continues in the meantime, unless the controller has restarted.
  */
 const unreachableTimeoutMs = 30_000;
 const errorClasses = new Map([
@@ -108,7 +109,12 @@ async function startBackup(controller: string, options: BackupCommandOptions): P
   return start({ folder: directory, proof: proof.text }).finally(() => proof.remove());
 }
 
-/** Returns the `Authorization` header, if there is a token. The controller's port does not support TLS. */
+/**
+ * Returns the `Authorization` header for a request to the controller, or no header if `KVORUM_TOKEN` is not
+ * set.
+ *
+ * @throws UsageError if the workers use TLS and the token would be sent to a remote controller in plaintext.
+ */
 function credentialsFor(controller: string, options: ConnectionOptions): Record<string, string> {
   const token = readToken();
   if (token === undefined) return {};

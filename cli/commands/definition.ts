@@ -10,8 +10,8 @@ import type { CommandOutcome } from '../exit-codes.js';
 type CommandHandler = (...parameters: never[]) => Promise<CommandOutcome | number>;
 
 /**
- * Returns the commander action that runs `handler`. With `write`, an unexpected failure of the command may
- * have changed data, which the exit code then reports.
+ * Wraps a command's handler in an action callback for the commander library. `access` is `write` for commands
+ * that modify data. If such a command fails unexpectedly, its exit code reports that data may have changed.
  */
 export type ActionFactory = (access: 'read' | 'write', handler: CommandHandler) => () => Promise<void>;
 

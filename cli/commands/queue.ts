@@ -98,8 +98,8 @@ async function enqueue(
 }
 
 /**
- * Runs until the CLI receives a signal, which is forwarded to the command. With `--until-empty`, it also
- * exits when the queue is empty or the cluster is unreachable.
+ * Runs `command` for each job in the queue, until the CLI receives a signal. The signal is forwarded to the
+ * running command. With `--until-empty`, also returns when the queue is empty or the cluster is unreachable.
  */
 async function consume(
   queue: string,

@@ -96,7 +96,9 @@ function toBatchResult(result: ImportResult): KeyBatchResult {
   };
 }
 
-/** Returns the totals with the field names of an import result. */
+/**
+ * Converts the key counts of a restore to JSON output, with the same field names as the output of `import`.
+ */
 function toJson({ counts, samples }: KeyRestoreTotals): object {
   const { created, replaced, equal: unchanged, kept: skipped, ownerless: ownerMissing } = counts;
   const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };

@@ -59,7 +59,10 @@ interface StatusReport {
   restarts: RestartSafetyResponse | null;
 }
 
-/** Reads the status from the controller, which has more detail, or from a worker if it is down or unknown. */
+/**
+ * Reads the cluster status from the controller, which reports the most detail. Falls back to a worker if the
+ * controller is down or its address is unknown.
+ */
 async function readStatus(options: ControllerOptions): Promise<StatusReport> {
   // Reserve half of the timeout for the workers, in case the controller does not respond.
   const timeout = options.timeout / 2;
@@ -127,7 +130,9 @@ function fetchWorkerStatus<View>(options: ConnectionOptions, path: string, timeo
   return fetchStatus(resolveEndpoints(options), path, timeoutMs, createFetch(options));
 }
 
-/** Adapts the suggested command of each finding, so that it targets the same Kubernetes cluster. */
+/**
+ * Adds the options that select the current Kubernetes cluster to the command that each diagnostic suggests.
+ */
 function withClusterFlags(findings: Diagnostic[], { kubeCluster }: ConnectionOptions): Diagnostic[] {
   if (kubeCluster === undefined) return findings;
   return findings.map((one) => ({ ...one, nextStep: kubeCluster.addSelectionFlags(one.nextStep) }));

@@ -15,7 +15,7 @@ export interface ConnectionOptions {
   kubeCluster?: ClusterConnection;
 }
 
-/** Default endpoints: all workers of `npm start`, because any one may be down. */
+/** Default endpoints: the four workers of a local cluster. All are listed so that requests can fail over. */
 const localEndpoints = 'localhost:7401,localhost:7402,localhost:7403,localhost:7404';
 
 type EndpointOptions = Pick<ConnectionOptions, 'endpoint' | 'kubeCluster'>;

@@ -1,7 +1,10 @@
 /**
- * Locates the controller of a cluster outside Kubernetes, from `--controller` or by querying the workers. A
- * worker reports an address on its own host, which may belong to a different cluster here, so the controller
- * must list that worker to be accepted.
+ * Finds the controller's URL for a cluster outside Kubernetes, from `--controller` or by querying the
+ * workers.
+ *
+ * The URL that a worker reports is valid on the worker's host. From the CLI's host, it may lead to the
+ * controller of another cluster. The URL is therefore accepted only if that controller's status lists the
+ * worker.
  */
 import { getRequest, type AgentFetch } from './http-agent-fetch.js';
 import type { StatusResponse } from '../diagnostics.js';

@@ -1,4 +1,7 @@
-/** Parses status and backup responses. During an upgrade or after a rollback, they come from release 0.2.0. */
+/**
+ * Parses status and backup responses, including those in the format of release 0.2.0. Servers may run that
+ * release during an upgrade or after a rollback.
+ */
 
 /** Current field names by their former name. */
 const fieldNames = new Map([
@@ -22,7 +25,10 @@ const values = new Map<string, string | null>([
   ['phase=Good', 'Completed'],
 ]);
 
-/** Parses a JSON response, and translates the former names that the CLI reads. Throws `SyntaxError`. */
+/**
+ * Parses a JSON response, and replaces field names and values of release 0.2.0 with the current ones. Only
+ * the fields that the CLI uses are translated. Throws `SyntaxError` if `text` is not JSON.
+ */
 export function parseCompatibleJson(text: string): unknown {
   return JSON.parse(text, (_name, parsed: unknown) => {
     if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return parsed;

@@ -1,6 +1,7 @@
 /**
- * The cluster metadata stored in a data directory, and how it is reconciled with the options of a new start.
- * A defaulted replication factor is not fixed: it can increase when a later start has more workers.
+ * Defines the cluster metadata that is stored in a data directory, and combines it with the command-line
+ * options at each start. If the user has not set a replication factor, it can increase when the cluster is
+ * started with more workers.
  */
 import { desiredReplicationFactor } from '../../core/ring/replication-factor.js';
 

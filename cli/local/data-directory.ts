@@ -105,8 +105,8 @@ export class DataDirectory {
 }
 
 /**
- * Returns the backup that an unfinished restore reads from, as a `RestoreSpec` in JSON, or '' if there is
- * none. The controller ignores it if the cluster already exists.
+ * Returns the source of the directory's unfinished restore, as a JSON-encoded `RestoreSpec`, or '' if there
+ * is no such restore. The controller ignores the source once the cluster has been created.
  */
 function readRestoreSource(directory: string): string {
   const file = restoreFile(directory);

@@ -38,8 +38,8 @@ if (portProblem !== null) exitWithProblems([portProblem]);
 
 const { restart, restartDelayMs } = values;
 /**
- * The container's name, or '' outside a container. A container's main process has PID 1, and its host name
- * identifies it.
+ * Name of the container in which this process runs, or '' outside a container. PID 1 is taken to indicate a
+ * container, and the host name is used as its name.
  */
 const container = process.pid === 1 ? hostname() : '';
 const requirements = { requiresToken: values.accessPolicyFile !== '', ca: certificate?.ca, container };

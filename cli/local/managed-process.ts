@@ -143,8 +143,8 @@ export function parseStartupError(message: unknown): string {
 }
 
 /**
- * Opens a log file for appending. No process is writing yet, so it is rotated by a rename, which needs no
- * free space.
+ * Opens a log file for appending. An oversized file is first renamed to `FILE.old`. Unlike copying, renaming
+ * needs no free space, and it is safe here because no process is writing to the file yet.
  */
 function openLog(file: string): number {
   if (isTooLarge(file)) renameSync(file, `${file}.old`);
@@ -170,9 +170,9 @@ function isTooLarge(file: string): boolean {
 }
 
 /**
- * Returns a child's environment without the `KVORUM_*` variables, which would mean something else to the
- * child; settings are passed as arguments instead. Workers do inherit the backup secrets, because arguments
- * are visible to all users of the host.
+ * Returns the environment for a child process. The launcher's `KVORUM_*` variables are removed, because the
+ * child would misread them as its own settings. The exception is that workers inherit the backup secrets,
+ * which must not be passed as arguments because all users of the host can see those.
  */
 function childEnvironment({ role }: PlannedProcess): NodeJS.ProcessEnv {
   const isSecret = (name: string) => role === 'worker' && secrets.has(name);

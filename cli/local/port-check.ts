@@ -4,7 +4,10 @@ import { createServer } from 'node:net';
 import { AddressError, listenOn } from '../../platform/listen.js';
 import type { PlannedPort } from './process-plan.js';
 
-/** Default time to wait for the ports. The children of a killed launcher need a moment to exit. */
+/**
+ * Default time to wait for the cluster's ports to become free, in milliseconds. If a previous launcher was
+ * killed, its child processes may hold the ports for a moment longer.
+ */
 const timeoutMs = 5_000;
 const retryMs = 200;
 /** Maximum number of ports listed in the error message. The rest are only counted. */
@@ -52,14 +55,17 @@ async function tryPort(host: string, port: number): Promise<AddressError | null>
   }
 }
 
-/** Range of candidate ports, below the ephemeral ports of Linux. */
+/** Lowest base port that `findFreeBasePort` tries. The candidates end below Linux's ephemeral port range. */
 const firstPort = 17_400;
 const lastPort = 32_000;
 const maxAttempts = 20;
 
 /**
- * Returns a `--port` with which all ports are free, or the last candidate if none is. Candidates are random:
- * the ports are bound only later, so concurrent restores would otherwise choose the same ones.
+ * Finds a base port (the value of `--port`) for which all of a cluster's ports are free. After `maxAttempts`
+ * tries, returns the last candidate unchecked.
+ *
+ * Candidates are random, so that concurrent restores are unlikely to choose the same ports before either has
+ * bound them.
  */
 export async function findFreeBasePort(
   host: string,

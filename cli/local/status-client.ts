@@ -17,7 +17,8 @@ export interface ClusterStatus {
   /** Whether every partition has at least three replicas, all in sync, so that any worker may fail. */
   isFullyReplicated: boolean;
   /**
-   * Whether there are fewer than three replicas because of the replication factor or the number of workers.
+   * Whether partitions have fewer than three replicas because the replication factor or the number of workers
+   * is below three.
    */
   hasLowReplicationFactor: boolean;
   workers: WorkerStatus[];

@@ -66,9 +66,8 @@ const program = {
   description: 'Verifies a backup by restoring it into a temporary cluster.',
 };
 /**
- * The environment of the temporary cluster. It omits all `KVORUM_*` settings except the backup secrets,
- * because those settings are meant for other clusters. The temporary one must not take backups or require
- * authentication.
+ * Environment variables for the temporary cluster. All `KVORUM_*` variables except the backup secrets are
+ * removed, so that the cluster does not inherit settings that make it take backups or require authentication.
  */
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^KVORUM_(?!BACKUP_(CREDENTIALS|IDENTITY)$)/.test(name)),

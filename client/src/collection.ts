@@ -30,13 +30,13 @@ export interface GetOptions extends CallOptions {
    * @defaultValue `linearizable`, except in a {@link Collection.session}
    */
   consistency?: 'linearizable' | 'eventual' | undefined;
-  /** Allows any replica to respond that has reached at least this version. */
+  /** Lets any replica serve the read, provided that the replica has reached at least this version. */
   minVersion?: string | undefined;
   /** Reads this earlier version. Throws an error with the code `history-compacted` if it has been compacted. */
   version?: string | undefined;
 }
 
-/** The conditions and expiry options of a put, also within a batch or a transaction. */
+/** Conditions and expiry options for writing a key. They are accepted by `put`, batches and transactions. */
 export interface WriteOptions {
   /** Writes only if the key does not exist. */
   ifAbsent?: boolean | undefined;

@@ -22,12 +22,12 @@ export interface ConnectOptions {
 }
 
 /**
- * Default timeout per call. It leaves time for a retry after a worker has tried for its full five seconds and
- * returned 503.
+ * Default timeout per call, in milliseconds. A worker can take five seconds to respond with 503, and this
+ * timeout leaves time to retry after that.
  */
 const defaultTimeoutMs = 15_000;
 
-/** Default endpoints: all workers of `npm start`, because any one may be down. */
+/** Default endpoints: the four workers of a local cluster. All are listed so that requests can fail over. */
 const localEndpoints =
   'http://localhost:7401,http://localhost:7402,http://localhost:7403,http://localhost:7404';
 

@@ -251,7 +251,10 @@ export function availableWorkers({ workers }: ControllerView) {
   return all.filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
 }
 
-/** Returns the input for choosing which replicas to back up from, or null if the controller has none yet. */
+/**
+ * Returns the ring configuration and worker states from which the replicas to back up are selected. Returns
+ * null if the controller does not have that information yet.
+ */
 export function toSelectionInput({ record, workers, view }: ControllerView): SourceSelectionInput | null {
   return record === null || view === null ? null : { record, workers };
 }

@@ -39,8 +39,8 @@ const outageBackupMaxMs = 86_400_000;
 export class BaseBackupScheduler {
   private nextListAt = -Infinity;
   /**
-   * The time from which the archived log had no gaps, as of the last listing of the backups. If that time
-   * changes, the backups are listed again.
+   * Start time of the log archive's current gap-free range, recorded when the backups were last listed. A
+   * different start time triggers a new listing.
    */
   private listedSinceMs = 0;
   private isListing = false;

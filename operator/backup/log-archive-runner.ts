@@ -136,9 +136,8 @@ export class LogArchiveRunner {
   }
 
   /**
-   * Requests a restore point whenever another worker starts to shut down. If all connected workers are
-   * shutting down, requests one restore point after another, because their last writes cannot be archived
-   * after they exit.
+   * Requests a restore point each time a worker starts to shut down. While all connected workers are shutting
+   * down, requests restore points continuously, because their last writes cannot be archived after they exit.
    */
   private requestShutdownRestorePoint(running: RunningArchive, { workers }: ControllerView): void {
     const connected = workers.all().filter((input) => input.connected);

@@ -180,8 +180,8 @@ export class ClusterActions {
   }
 
   /**
-   * Rereads the workers' StatefulSet to check that the same pod is still selected for the restart. Returns ''
-   * if it is, and otherwise the reason not to delete the pod.
+   * Rereads the workers' StatefulSet, whose annotation names the next pod of a rolling restart. Returns '' if
+   * the annotation is unchanged, and otherwise the reason not to delete that pod.
    */
   private async recheckRestartTarget({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};

@@ -145,9 +145,12 @@ export class ClusterSource {
   }
 
   /**
-   * Patches the status of the KvorumCluster. The API server rejects the patch in two cases. First, if the
-   * installed CRD is outdated: a write would then remove spec fields permanently. Second, if the object has
-   * changed since it was read: the write could then mark a spec as complete that has already lost fields.
+   * Patches the status of the KvorumCluster. The patch is built so that the API server rejects it in two
+   * cases:
+   *
+   * - The installed CRD is outdated. A write would permanently remove the spec fields that this CRD lacks.
+   * - The object has changed since it was read. It may have lost spec fields in the meantime, and the patch
+   *   would mark its spec as complete.
    */
   writeStatus({ metadata }: ApiObject, status: object): Promise<ApiResponse> {
     const { cluster, revision } = this.options;
@@ -160,9 +163,9 @@ export class ClusterSource {
   }
 
   /**
-   * Makes `object` the current KvorumCluster although the saved copy of its spec is unreadable, so that
-   * failover keeps working. The saved copy is not replaced, because it may be the only source of fields that
-   * an outdated CRD removed.
+   * Caches `object` as the current KvorumCluster when the saved copy of its spec cannot be read from the
+   * ConfigMap. This keeps failover working. The ConfigMap is not overwritten, because it may hold the only
+   * copy of spec fields that an outdated CRD removed.
    */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);

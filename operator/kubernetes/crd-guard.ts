@@ -46,7 +46,7 @@ export class CrdGuard {
   private isOutdated = false;
   private isPruning = false;
   private usableAt = -Infinity;
-  /** Monotonic time at which the last conclusive read of the CRD was sent to the API server. */
+  /** Monotonic time at which the last read of the CRD was sent, ignoring reads that failed transiently. */
   private checkedAt = -Infinity;
   private requestedFor = -Infinity;
   private lastWarning = '';
@@ -63,12 +63,13 @@ export class CrdGuard {
   }
 
   /**
-   * Returns the `metadata.generation` of the installed CRD. Returns null if the CRD may have removed spec
-   * fields from the caller's objects. {@link ListWatch.isListedUnder} uses the result.
+   * Returns the `metadata.generation` of the installed CRD, for {@link ListWatch.isListedUnder}. Returns null
+   * if an outdated CRD may have removed spec fields from the objects that the caller has listed.
    *
-   * @param listedAt - When the caller listed its objects. The list response can arrive before the watch event
-   *   of a CRD downgrade. If the CRD has not been read since then, this method starts a read and returns
-   *   null.
+   * A CRD downgrade can affect a list response before the CRD's watch reports the downgrade. If the CRD has
+   * not been read since the listing, this method therefore starts a read and returns null.
+   *
+   * @param listedAt - The monotonic time at which the caller listed its objects.
    */
   schemaVersion(listedAt: number): number | null {
     if (this.checkedAt < listedAt) {

@@ -4,8 +4,10 @@ import type { StatefulSet } from './api/api-objects.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 
 /**
- * Emits a Kubernetes Event for the creation or update of the workers' StatefulSet, which now has `to`
- * replicas. `before` is null if it was created.
+ * Emits a Kubernetes Event after the workers' StatefulSet has been created or updated.
+ *
+ * @param before - The previous StatefulSet; null if there was none.
+ * @param to - The new number of workers.
  */
 export function reportStatefulSetApplied(
   events: EventRecorder,

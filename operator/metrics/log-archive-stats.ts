@@ -1,8 +1,8 @@
 /** The state of the log archive and the age of the latest restore point, for metrics and the status. */
 
 /**
- * Time by which the age of the latest restore point may exceed the recovery point objective (RPO) before the
- * status and the alert report it, in milliseconds.
+ * Grace period added to the recovery point objective (RPO), in milliseconds. The status and the alert report
+ * a lagging log archive only when the latest restore point is older than the sum of the two.
  */
 export const rpoGraceMs = 15_000;
 
@@ -54,9 +54,10 @@ export class LogArchiveStats {
   }
 
   /**
-   * Returns the time since the latest point that can be restored, in milliseconds; 0 if log archiving is
-   * disabled. If no restorable point is known, measures from the start of archiving or from the latest
-   * archived restore point, whichever is earlier.
+   * Returns the age of the latest restorable point in time, in milliseconds; 0 if log archiving is disabled.
+   *
+   * If nothing is known to be restorable yet, returns the time since archiving started, or the age of the
+   * last archived restore point if that is greater.
    */
   lagMs(wallMs: number): number {
     if (this.activeSinceMs === 0) return 0;

@@ -218,8 +218,8 @@ export class SnapshotFeed {
   }
 
   /**
-   * Returns the time since each worker's last heartbeat. To avoid sending a change with every snapshot, the
-   * previous values are reused for `agesMs`.
+   * Returns the time since each worker's last heartbeat. The values are refreshed only every `agesMs`,
+   * because they would otherwise make every snapshot differ from the previous one.
    */
   private agesOf({ ages }: ControlSnapshot, now: number): ClusterSnapshot['ages'] {
     const before = this.snapshot?.ages ?? [];

@@ -17,7 +17,7 @@ export interface AuditRecord {
   /** The name of the authenticated caller. It never contains a token. */
   subject: string;
   verb: string;
-  /** The HTTP status; absent for the rows of an import. */
+  /** The HTTP status of the response. Absent if the record describes a single row of an import. */
   status?: number | undefined;
   requestId?: string | undefined;
   /** The connection's remote address, which is the proxy's if there is one. */

@@ -20,15 +20,15 @@ export interface CompiledPolicy {
   audit?: AuditLevel | undefined;
   grants: readonly AccessGrant[];
   issuers: readonly TokenIssuer[];
-  /** The TLS mode of the client port. Omitted if it is configured elsewhere. */
+  /** The TLS mode of the workers' client port. If omitted, the policy does not control TLS. */
   tls?: TlsMode | undefined;
   /** Lists the resources that the operator rejected and omitted, so that workers can report them. */
   rejected?: string | undefined;
 }
 
 /**
- * Maps authentication modes and audit levels to their names in the serialized policy, where those differ.
- * Workers store the policy, and workers of release 0.2.0 understand only these names.
+ * The names under which authentication modes and audit levels are serialized, where they differ from the
+ * current names. These are the names of release 0.2.0, whose workers must still be able to read the policy.
  */
 const storedNames: Partial<Record<AuthMode | AuditLevel, string>> = {
   disabled: 'open',

@@ -28,7 +28,7 @@ export interface TokenIssuer {
 /** The contents of a verified token. */
 export interface VerifiedClaims {
   issuer: string;
-  /** The issuer's accepted audiences that the token lists. */
+  /** The audiences in the token's `aud` claim that are accepted for its issuer. */
   audiences: readonly string[];
   /** The ServiceAccount that the token identifies; null for an OIDC token. */
   serviceAccount: ServiceAccount | null;

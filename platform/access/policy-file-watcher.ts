@@ -62,8 +62,8 @@ function load(file: string, previous: readonly AccessGrant[]): Load {
 }
 
 /**
- * Returns the previous grants that stay in effect because the policy documents that might replace them are
- * invalid.
+ * Returns the grants from the previous version of the policy file that stay in effect. A grant is kept if no
+ * valid document has its name, and an invalid document has either the same name or an unreadable one.
  */
 function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedDocuments): AccessGrant[] {
   const valid = new Set(grants.map(({ name }) => name));

@@ -39,8 +39,8 @@ const accessDocument = z.strictObject({
 export interface ParsedDocuments {
   grants: AccessGrant[];
   /**
-   * The invalid documents. `name` is null if the document's name cannot be determined, and '' if the error
-   * concerns no particular document.
+   * The errors, one per invalid document. `name` is the document's name, or null if the name cannot be read.
+   * It is '' for the error that the file contains no documents.
    */
   rejected: { name: string | null; reason: string }[];
 }

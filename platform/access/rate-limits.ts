@@ -1,7 +1,7 @@
 /** Per-subject rate limits, which apply to the total across all workers. */
 
 export interface RateLimits {
-  /** Maximum number of requests per second. Infinity means unlimited, here and for the byte limit. */
+  /** Maximum number of requests per second. In all fields of this type, Infinity means unlimited. */
   requestsPerSecond: number;
   bytesPerSecond: number;
 }

@@ -65,12 +65,13 @@ export function readConfiguration<S extends Settings>(
 }
 
 /**
- * Adds the settings from one source, such as the environment or the configuration file. A setting may appear
- * under several of its names if the values are equal, because the operator passes both the current and the
- * deprecated variable to pods.
+ * Adds the setting values from one source, such as the environment or the configuration file, to `sources`. A
+ * source may set both the current and the deprecated name of a setting if the values are equal, because the
+ * operator passes both to pods.
  *
- * @param lookUp - Returns the source's value for a setting, given its name in a configuration file.
- * @param originOf - Returns how the source spells that name, for messages.
+ * @param lookUp - Returns the source's value for a setting name, such as `dataDir`.
+ * @param originOf - Converts a setting name to its form in the source, such as `KVORUM_DATA_DIR`, for
+ *   messages.
  */
 function merge(
   sources: Sources,

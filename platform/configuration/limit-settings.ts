@@ -87,10 +87,10 @@ export const limitSettings = Object.fromEntries(
 ) as LimitSettings;
 
 /**
- * Lower bound for the peer send queue limit and the apply lag limit, in bytes: twice the largest value size
- * that any configuration allows. Values of that size may have been stored before the limits were lowered.
- * With smaller buffers, sending such a value would always close the connection, and a replica could never
- * catch up.
+ * Minimum for two buffer limits, in bytes: the peer send queue size and the apply lag. It is twice the
+ * highest configurable value size limit, because values that large may have been stored under an earlier
+ * configuration. With smaller buffers, sending such a value would always close the connection, and a replica
+ * could never catch up.
  */
 const minBufferBytes = 2 * valueBytesUpperBound;
 

@@ -54,8 +54,9 @@ const crossOriginMessage =
 const preflightSeconds = '7200';
 
 /**
- * Returns the headers of a CORS preflight response, in addition to `corsHeaders`. `methods` has the format
- * of `Allow`.
+ * Returns the headers that a CORS preflight response needs in addition to those from `corsHeaders`.
+ *
+ * @param methods - The allowed HTTP methods, separated by commas.
  */
 export function preflightHeaders(methods: string): string[] {
   return [

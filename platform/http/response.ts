@@ -25,8 +25,8 @@ export interface HttpResponse {
 /** Produces a large or unbounded response body, such as an export or a watch stream. */
 export interface ResponseBodySource {
   /**
-   * True if the stream may end at any point, like a watch. False if a truncated body is an error, like an
-   * export.
+   * Whether the body has no defined end, like a watch stream, and may be closed at any point. If false, as
+   * for an export, an incomplete body is an error.
    */
   readonly isEndless: boolean;
   /** Called after the headers are written. `output` is valid until it is ended or `stopped` is called. */

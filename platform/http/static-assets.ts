@@ -1,7 +1,7 @@
 /**
- * Loads the static files of a web UI: the HTML document, its stylesheets, and the modules that it imports,
- * which are the compiled sources and a few packages. They are read on the first request, and no other files
- * are served.
+ * Loads the static files of a web UI: the HTML document, its stylesheets and its JavaScript modules. The
+ * modules are the compiled sources and a few npm packages. The files are read on the first request, and no
+ * other files are served.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -15,7 +15,10 @@ import type {
 } from './declaration.js';
 
 export type Labels = Record<string, string>;
-/** A single value for a metric without labels, or one value for each current series. */
+/**
+ * The current reading of a metric: a single value if it has no labels, and otherwise one `[labels, value]`
+ * pair per series.
+ */
 export type Sample<T> = T | Iterable<readonly [labels: Labels, value: T]>;
 
 export interface CounterMetric {

@@ -1,6 +1,6 @@
 /**
- * A low-priority send queue for large frames. They are sent only while the connection's queue is short, which
- * bounds the delay that they cause for small, urgent messages.
+ * A low-priority queue for large frames on a peer connection. A frame moves to the connection's regular send
+ * queue only while that queue is short. This limits how long large frames can delay small, urgent messages.
  */
 
 /**

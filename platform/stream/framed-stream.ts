@@ -36,8 +36,8 @@ export type CloseReason = (typeof closeReasons)[number];
 /** Maximum frame size before the handshake. */
 const maxHelloBytes = 4_096;
 /**
- * Maximum frame size, in bytes. Senders stop adding messages to a frame at 256 KiB, but the last message
- * added may have the maximum message size.
+ * Maximum frame size, in bytes. It exceeds the maximum message size because a frame can already contain up to
+ * 256 KiB when its last message is added.
  */
 const maxFrameBytes = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
@@ -147,8 +147,9 @@ export class FramedStream {
   }
 
   /**
-   * A lower bound on the number of queued bytes that belong to regular, not low-priority, frames. Flow
-   * control uses it so that large background transfers do not throttle other traffic.
+   * Estimated size of the regular frames in the send queue, in bytes, excluding low-priority frames. The
+   * estimate is never too high. Flow control uses it so that large background transfers do not throttle other
+   * traffic.
    */
   get urgentBytes(): number {
     return Math.max(0, this.queuedBytes - this.bulk.latestFrameBytes);
@@ -211,8 +212,9 @@ export class FramedStream {
   }
 
   /**
-   * Closes the connection if its send queue is over the limit, and returns whether a message may be added.
-   * The new message is not counted, so an empty queue accepts a message of any size.
+   * Returns whether another message may be queued. If the send queue is already over its limit, closes the
+   * connection and returns false. The size of the new message is not considered, so an empty queue accepts
+   * any message.
    */
   private checkCapacity(): boolean {
     if (this.closedReason !== null) return false;

@@ -23,7 +23,7 @@ export const handshakeRejections = [
   /** The peer is not the worker that was expected at this address. */
   'unexpected_id',
   'unexpected_role',
-  /** The connection was opened by the wrong side of the pair. */
+  /** The wrong worker opened the connection. Between two workers, the one with the lower ID must open it. */
   'wrong_direction',
   /** A more recently started process of the same worker is already connected. */
   'stale_boot',

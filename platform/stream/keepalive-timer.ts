@@ -15,8 +15,8 @@ export interface KeepaliveTarget {
  */
 const checksPerTimeout = 3;
 /**
- * Upper bound on the idle timeout that is used to compute the keepalive interval. If this process has a
- * longer timeout, its peers may still use the default and expect keepalives that often.
+ * Maximum idle timeout from which the keepalive interval is derived, in milliseconds. A process with a longer
+ * timeout must still send keepalives often enough for peers that use the default.
  */
 const maxTimeoutMs = defaultLimits.peerIdleTimeoutMs;
 

@@ -43,8 +43,8 @@ export interface DialerOptions {
 
 export interface DialerHandler {
   /**
-   * Returns the most recent process start (boot) of the peer that this process has recorded, to be sent in
-   * the `Hello`.
+   * Returns the identity of the peer's latest boot (process start) that this process has recorded, if any. It
+   * is sent to the peer in the handshake.
    */
   seen(): Hello['seen'];
   /** Called after a successful handshake. The callee must set the connection's handler. */

@@ -19,13 +19,16 @@ import { HandshakeTimer } from './handshake-timer.js';
 import type { Hello } from '../../core/protocol/messages/peer-message.js';
 import type { Address, DialerOptions } from './stream-dialer.js';
 
-/** The options of a dialer, except that `helloTimeoutMs` counts from when the connection is accepted. */
+/**
+ * Options for accepting peer connections. They match those for outgoing connections, except that
+ * `helloTimeoutMs` starts when a connection is accepted.
+ */
 export type StreamServerOptions = Omit<DialerOptions, 'connectTimeoutMs'>;
 
 export interface StreamServerHandler {
   /**
-   * Returns the most recent process start (boot) of the peer that this process has recorded, to be sent in
-   * the `Hello`.
+   * Returns the identity of the peer's latest boot (process start) that this process has recorded, if any. It
+   * is sent to the peer in the handshake.
    */
   seen(hello: Hello): Hello['seen'];
   /** Runs checks in addition to `validateHello`. Returns the reason for rejecting the peer, or null. */

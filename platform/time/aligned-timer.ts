@@ -1,8 +1,8 @@
 /**
- * Timers aligned to multiples of their period on the wall clock, so that all processes on a host wake at the
- * same times. Each wakeup costs an idle process CPU time, and alignment coalesces its periodic work with the
- * handling of other processes' periodic messages. The trade-off is that all processes need the CPU
- * simultaneously. Correctness depends on neither the alignment nor the frequency.
+ * Periodic timers that fire at multiples of their period on the wall clock. All processes on a host thus wake
+ * up together, and each can run its own periodic work and handle the others' periodic messages in one wakeup.
+ * This saves CPU time when idle, but makes the processes compete for the CPU at those moments. Correctness
+ * depends on neither the alignment nor the frequency.
  */
 
 /**

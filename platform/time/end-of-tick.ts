@@ -1,11 +1,13 @@
 /**
- * Batches work at the end of an event loop iteration, in three phases: deferred work, flushes of its output,
- * and finally slow work, whose output is flushed right after it. All messages of an iteration thus leave in
- * one write, without an added timer delay.
+ * Batches work at the end of an event loop iteration, so that all messages for a socket are sent in one write
+ * without a timer delay. A batch has three phases:
  *
- * The batch is extended while sockets keep delivering data. Under load, every poll finds more input, and the
- * results of several polls then share one socket write and one message to the log. The batch ends as soon as
- * a poll finds nothing, or after `maxPolls` polls.
+ * 1. `defer`: regular work, which may produce output.
+ * 2. `flush`: writing that output.
+ * 3. `last`: slow work, followed by another flush.
+ *
+ * Under load, the batch is postponed while the event loop's socket polls keep finding new input, so that more
+ * requests share each write. It runs as soon as a poll finds nothing, or after `maxPolls` polls.
  */
 import { socketReadCount } from '../shared-read-buffer.js';
 

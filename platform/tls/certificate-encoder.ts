@@ -11,8 +11,9 @@ export interface CertificateContents {
   issuer: string;
   publicKey: KeyObject;
   issuerKey: KeyObject;
-  /** Validity period, in milliseconds since the Unix epoch. */
+  /** Start of the validity period, in milliseconds since the Unix epoch. */
   from: number;
+  /** End of the validity period, in milliseconds since the Unix epoch. */
   to: number;
   /** Subject alternative names (host names and IP addresses); null for a CA certificate. */
   names: readonly string[] | null;

@@ -1,7 +1,8 @@
 /**
- * Rate limiter for TLS handshakes. Each takes about a millisecond on the main thread, which also renews read
- * leases, so thousands of clients that reconnect simultaneously would block renewals for seconds. Admitting a
- * few at a time does not increase the total duration.
+ * Rate limiter for TLS handshakes. A handshake takes about a millisecond on the main thread. Without a limit,
+ * thousands of clients that reconnect at once would block that thread for seconds, and delay the renewal of
+ * read leases. Starting a few handshakes at a time avoids this, and does not increase the total time that
+ * they take.
  */
 
 const maxPerInterval = 4;

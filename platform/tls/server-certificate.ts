@@ -57,7 +57,10 @@ export class ServerCertificate {
     private readonly wall: () => number = Date.now,
   ) {}
 
-  /** Why the files were rejected, or why the certificate in use is invalid now; '' if neither is the case. */
+  /**
+   * Describes the current certificate problem: the files were rejected, or the certificate in use is outside
+   * its validity period. It is '' if there is no such problem.
+   */
   get problem(): string {
     if (this.rejection !== '' || this.context === null) return this.rejection;
     const reason = validityProblem(this.startsAt, this.expiresAt, this.wall());

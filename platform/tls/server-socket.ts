@@ -8,8 +8,8 @@ import { TLSSocket, type SecureContext } from 'node:tls';
 export interface HandshakeOptions {
   context: SecureContext;
   /**
-   * Returns the pre-shared key with which a cluster process connects instead of a certificate, or null if the
-   * identity is unknown.
+   * Returns the pre-shared key for a TLS PSK identity, or null if the identity is unknown. The processes of a
+   * cluster authenticate each other with such a key instead of a certificate.
    */
   secretOf: (identity: string) => Buffer | null;
   /** Handshake timeout, after which the socket emits `timeout`. */

@@ -25,7 +25,10 @@ export function readKubeConfig(context: string | undefined): KubeConfig {
   );
 }
 
-/** Returns the items of a list resource. Throws a `KvorumError` stating that nothing was applied. */
+/**
+ * Lists the Kubernetes objects at the API path `path`. Throws a `KvorumError` with `applied: 'nothing'` if
+ * the request fails.
+ */
 export async function readList<Item>(config: KubeConfig, path: string, timeoutMs: number): Promise<Item[]> {
   const server = config.getCurrentCluster()?.server ?? '';
   let status: number;

@@ -18,7 +18,9 @@ export interface PodPort {
 /** The connection could not be established, so no request was sent. */
 export class PodConnectionError extends Error {
   override readonly name = 'PodConnectionError';
-  /** The client recognizes this code as meaning that the request was not sent. */
+  /**
+   * The error code of a refused connection, from which the Kvorum client concludes that no request was sent.
+   */
   readonly code = 'ECONNREFUSED';
 
   constructor(

@@ -18,11 +18,12 @@ interface ResponseBody {
   results: ResultRow[];
 }
 
-/**
- * Limits per request. The server allows 1,000 operations and 8 MiB of JSON, where a character can take six
- * bytes.
- */
+/** Maximum number of operations in one batch request, as enforced by the server. */
 const maxOperations = 1_000;
+/**
+ * Maximum total length of the keys and values in one batch request, in characters. The server accepts 8 MiB
+ * of JSON, and an escaped character can take six bytes.
+ */
 const maxLength = 2 ** 20;
 
 /** Executes `rows` and yields their results in order. `timeoutMs` applies to each request. */
@@ -52,9 +53,10 @@ export async function* executeBatchRows(
 }
 
 /**
- * Returns the leading operations that fit in one request. The request ends before a write to a key that it
- * has already read: if the response has no space for the value, that read is sent again later, and must not
- * see the write.
+ * Returns as many operations from the start of `rows` as can be sent in one request.
+ *
+ * A request never contains a read of a key followed by a write to that key. A read whose value does not fit
+ * in the response is repeated in a later request, and would then wrongly see the write.
  */
 function takeRequestRows(rows: readonly OperationRow[]): readonly OperationRow[] {
   const read = new Set<string>();

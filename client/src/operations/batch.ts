@@ -16,7 +16,9 @@ export type BatchOperation<Value> =
   | { op: 'get'; key: string }
   | ({ op: 'put'; key: string; value: Value } & WriteOptions)
   | { op: 'delete'; key: string; ifMatch?: string }
-  /** Extends an existing TTL or claim to `ttl` seconds. Any other key results in a conflict. */
+  /**
+   * Extends a key's TTL or a job's claim to `ttl` seconds. The result is a conflict if the key has neither.
+   */
   | { op: 'renew'; key: string; ttl: number; ifMatch?: string };
 
 /** The result of one operation of a {@link batch}. */

@@ -4,8 +4,8 @@ import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/
 import type { CallOptions } from '../transport/transport.js';
 
 /**
- * Options for {@link deleteKeys}. `timeoutMs` applies to each request, which deletes for up to about five
- * seconds.
+ * Options for {@link deleteKeys}. The deletion is split into requests of up to about five seconds each, and
+ * `timeoutMs` applies to each request.
  */
 export interface DeleteKeysOptions extends CallOptions {
   /** Deletes only keys with this prefix. Defaults to the entire collection. */

@@ -57,7 +57,10 @@ const fieldTypes = new Map<string, string>([
 const deletionFields = ['key', 'deleted', 'version', 'ifMatch', 'ifNoneMatch'];
 const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
 const trailerFields = ['end', 'rows', 'omitted'];
-/** Maximum size of a line. It fits the largest value that any cluster accepts, with every byte escaped. */
+/**
+ * Maximum size of one line of an export file, in bytes. It allows for a 16 MiB value (the highest
+ * configurable limit) in which every byte needs a six-byte JSON escape.
+ */
 const maxLineBytes = 6 * 16 * 2 ** 20 + 64 * 1024;
 const maxTtlSeconds = 315_360_000;
 const newline = 0x0a;
@@ -65,7 +68,10 @@ const base64Text = /^[A-Za-z0-9+/]*={0,2}$/;
 const timestamp = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
 const unpairedSurrogate = /\p{Surrogate}/u;
 
-/** Returns the last line of an export. `omitted` is the number of keys in the range that have no row. */
+/**
+ * Returns the trailer, the last line of an export file. `rows` is the number of exported keys, and `omitted`
+ * is the number of keys that the export skipped.
+ */
 export function formatTrailer(rows: number, omitted: number): string {
   return `${JSON.stringify({ end: true, rows, ...(omitted > 0 ? { omitted } : {}) })}\n`;
 }

@@ -54,7 +54,10 @@ export async function* exportKeys(
   yield formatTrailer(rows, omitted);
 }
 
-/** Rethrows an error, and explains it if the worker is too old to know a parameter of export or import. */
+/**
+ * Rethrows the error of an export or import request. An `unknown-parameter` error means that the worker runs
+ * an older release, and is converted to an {@link UnsupportedError} that recommends an upgrade.
+ */
 export function rethrowUnsupported(error: unknown): never {
   if (!(error instanceof KvorumError) || error.code !== 'unknown-parameter') throw error;
   const { code, applied, requestId, attempts } = error;

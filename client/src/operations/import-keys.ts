@@ -48,13 +48,13 @@ type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
 
 const maxRequestRows = 1_000;
 /**
- * Maximum length of a request body, in characters. Even with one more row, a request is small enough for the
- * worker to validate all of it before writing.
+ * Maximum length of an import request's body, in characters. It is low enough that the worker can validate
+ * the whole request before writing. A row that is longer than this is sent in a request of its own.
  */
 const maxRequestLength = 2 ** 20;
 /**
- * Maximum total length, in characters, of the rows that are held back until their owner key has been
- * imported. Each row counts `deferredRowOverhead` extra.
+ * Maximum total length, in characters, of the rows that are buffered until their owner key has been imported.
+ * `deferredRowOverhead` is added to the length of each row.
  */
 const maxDeferredLength = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
@@ -134,10 +134,16 @@ class ImportRun {
     skipped: 0,
     sampleKeys: { created: [], replaced: [], skipped: [] },
   };
-  /** The rows whose owner key did not exist yet when they were sent, by key. They are sent again after it. */
+  /**
+   * Rows that were not stored because their owner key did not exist yet, by key. They are sent again once the
+   * owner has been imported.
+   */
   private readonly deferred = new Map<string, ExportLine>();
   private deferredLength = 0;
-  /** The first of the rows that could not be stored for lack of their owner key, and their number. */
+  /**
+   * Summary of the rows that were dropped because their owner key is missing: the first such row, and the
+   * total count. Undefined if there are none.
+   */
   private unresolved: { first: ExportLine; count: number } | undefined;
   private hasOverflowed = false;
   /** The last line that has been sent successfully. */
@@ -250,8 +256,8 @@ class ImportRun {
   }
 
   /**
-   * Rewrites a worker's error message so that its line number refers to the file instead of the request.
-   * Removes the worker's statement of which rows of that request were stored.
+   * Adapts a worker's error message about one import request to the whole file. Converts the line number to a
+   * line of the file, and removes the sentence that reports how many rows of the request were stored.
    */
   private withFileLines(message: string): string {
     if (this.inFlight.length === 0) return message;

@@ -6,8 +6,8 @@ export const deadLetterSegment = '~dead/';
 const maxJobKeyBytes = 1_000;
 
 /**
- * Returns whether `key`, which starts with `queue`, is a job that can be claimed from that queue. Dead
- * letters and overlong keys are not.
+ * Returns whether `key` is a job of the queue with the prefix `queue`. The key must start with that prefix.
+ * Dead-lettered jobs and keys longer than `maxJobKeyBytes` do not count, because they cannot be claimed.
  */
 export function belongsToQueue(queue: string, key: string): boolean {
   return (

@@ -22,7 +22,10 @@ export interface EnqueueOptions extends CallOptions {
   delay?: number | undefined;
 }
 
-/** How a claimed job is retried if the attempt fails. The server applies it, even if the consumer crashes. */
+/**
+ * The retry policy for a job whose attempt fails. The server enforces the policy, so it also applies if the
+ * consumer crashes.
+ */
 export interface RetryOptions {
   /** Failed attempts after which a job moves to the dead-letter queue; 0 for no limit. @defaultValue 5 */
   maxAttempts?: number | undefined;
@@ -53,8 +56,8 @@ export interface ReleaseOptions extends CallOptions {
   /** Makes the job available immediately, and does not count this delivery as an attempt. */
   cancel?: boolean | undefined;
   /**
-   * Raises the job's attempt count to at least this number. Use it after a `put` of the job has reset the
-   * count. It cannot be combined with `delay` or `cancel`.
+   * Raises the job's attempt count to at least this number. Overwriting a job with `put` resets its count,
+   * and this option restores it. Cannot be combined with `delay` or `cancel`.
    */
   minAttempt?: number | undefined;
 }
@@ -69,7 +72,9 @@ export interface Released extends WriteResult {
 export interface Delivery {
   job: Omit<ClaimedJob<unknown>, 'value'>;
   row: JsonRow;
-  /** The earliest time at which the server can have granted the claim, and thus started its TTL. */
+  /**
+   * The earliest time at which the server could have granted the claim. The client counts the TTL from then.
+   */
   since: ClockReading;
 }
 

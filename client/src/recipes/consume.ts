@@ -41,7 +41,10 @@ export interface ConsumeOptions<Value> extends RetryOptions {
   untilEmpty?: boolean | undefined;
   /** Stops claiming jobs. Jobs in progress run to completion. */
   signal?: AbortSignal | undefined;
-  /** Called for each failed attempt, and without a job if a claim request fails. Logs by default. */
+  /**
+   * Called when an attempt to process a job fails, or when a claim request fails. In the second case, `job`
+   * is undefined. By default, the error is logged.
+   */
   onError?: ((error: unknown, job: FailedJob<Value> | undefined) => void) | undefined;
 }
 
@@ -92,7 +95,7 @@ export async function consume<Value>(
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
-/** A failed attempt that the server has not counted. */
+/** A failed attempt to process a job that is missing from the server's attempt count for that job. */
 interface UnreportedFailure<Value> {
   job: FailedJob<Value>;
   error: unknown;
@@ -199,8 +202,8 @@ class Consumer<Value> {
   }
 
   /**
-   * If the job has a failed attempt that the server has not counted (see `rewritten`), releases the job with
-   * the corrected attempt count. Returns whether it was released, in which case it must not be processed.
+   * Corrects the server's attempt count for a job if the count misses an earlier failure (see `rewritten`).
+   * The correction releases the job. Returns true in that case, and the caller must then not process the job.
    */
   private async reportMissedFailure({ job }: Delivery): Promise<boolean> {
     const failure = this.rewritten.get(job.key);

@@ -11,7 +11,9 @@ export interface ClockReading {
 /** Keepalive timing of a held lock or claim. */
 export interface KeepaliveTiming {
   ttlMs: number;
-  /** Earliest time at which the current TTL can have started: when its request was sent. */
+  /**
+   * Time at which the last successful acquisition or renewal was sent. The TTL cannot have started earlier.
+   */
   since: ClockReading;
   /** Time of the next renewal, on the monotonic clock. */
   renewAtMs: number;
@@ -38,15 +40,18 @@ export function timingAfterFailure(timing: KeepaliveTiming, { monotonicMs }: Clo
   return { ...timing, renewAtMs: monotonicMs + Math.min(retryDelayMs, timing.ttlMs / renewalsPerTtl) };
 }
 
-/** Returns how long the lock is still certainly held, by the more pessimistic clock. At 0 it may be lost. */
+/**
+ * Returns the milliseconds for which the lock is still guaranteed to be held; 0 means that it may be lost.
+ * Elapsed time is measured on both the monotonic and the wall clock, and the larger value is used.
+ */
 export function remainingHoldMs({ ttlMs, since }: KeepaliveTiming, now: ClockReading): number {
   const elapsedMs = Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs);
   return Math.max(0, trustedTtlFraction * ttlMs - elapsedMs);
 }
 
 /**
- * Returns the interval for checking the remaining time. Polling is needed because timers do not detect a
- * suspend.
+ * Returns how often to check whether a lock may have expired, in milliseconds. A single timer is not enough,
+ * because timers do not count the time during which the host is suspended.
  */
 export function checkIntervalMs(ttlMs: number): number {
   return Math.min(maxCheckIntervalMs, ttlMs / checksPerTtl);

@@ -44,8 +44,8 @@ export function readClocks(): ClockReading {
 }
 
 /**
- * Runs `work` while renewing the TTL. Afterwards, even on failure, calls `release` with the remaining
- * milliseconds if the lock is still held.
+ * Runs `work` while renewing the TTL of a lock or job claim. When `work` returns or throws, calls `release`
+ * if the lock or claim is still held. `release` receives the remaining time in milliseconds.
  */
 export async function runWithKeepalive<Result>(
   lease: Lease,
@@ -83,8 +83,9 @@ export async function runWithKeepalive<Result>(
 }
 
 /**
- * Returns the keepalive timing for a lock or claim that was just acquired. Its TTL is counted from the first
- * attempt to acquire it, so retries can have used up most of the TTL. In that case it is renewed first.
+ * Returns the renewal schedule for a lock or job claim that was just acquired. The TTL is counted from the
+ * first acquisition attempt, so retries may have used up most of it. If at most a third remains, the TTL is
+ * renewed before this function returns.
  */
 async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
   const { collection, key, token, since, ttlMs, signal } = lease;

@@ -132,8 +132,11 @@ function isTransient(error: unknown): boolean {
 }
 
 /**
- * Waits until the lock's key changes or a poll times out, and returns the next cursor. Without a cursor, it
- * only fetches one and returns, because the lock may have been released before that position.
+ * Waits until the lock's key changes or the long poll times out. Returns the watch cursor for the next call,
+ * or undefined if the poll failed.
+ *
+ * Without a cursor in `watched.since`, returns the current cursor immediately. Waiting could miss a release
+ * that happened just before the watch started.
  */
 async function waitForChange(
   store: HttpCollection<unknown>,

@@ -77,8 +77,10 @@ function validateOperations(operations: readonly Operation[]): MemoryResponse | 
 }
 
 /**
- * Returns whether a write meets its conditions, and whether its owner key, if it has one, exists.
- * `transaction` contains the other writes of its transaction, which may create or delete that owner.
+ * Returns whether a write can be applied: its conditions must be met, and its owner key, if any, must be able
+ * to have dependent keys.
+ *
+ * @param transaction - The writes of the same transaction, which may create or delete the owner key.
  */
 function isWritable(table: MemoryTable, write: Operation, transaction: readonly Operation[] = []): boolean {
   if (unmetCondition(write, table.get(write.key)) !== undefined) return false;

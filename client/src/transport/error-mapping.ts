@@ -25,7 +25,10 @@ interface FailedCall {
   applied: Applied;
   attempts: number;
   url: string;
-  /** Whether the write requires a specific version of a key. Once that has failed, no attempt can succeed. */
+  /**
+   * Whether the write is conditional on a specific version of a key. Versions are never reused, so once that
+   * condition has failed, no attempt of the write can succeed later.
+   */
   hasVersionCondition?: boolean;
 }
 

@@ -35,7 +35,8 @@ export type AttemptOutcome =
 export interface CallState {
   isWrite: boolean;
   /**
-   * Whether the write requires a specific version of a key. Once that has failed, it can never hold again.
+   * Whether the write is conditional on a specific version of a key. Versions are never reused, so once that
+   * condition has failed, it can never be met again.
    */
   hasVersionCondition: boolean;
   /** Whether the call deletes a key, and can therefore be applied in part if the key has dependent keys. */
@@ -126,7 +127,10 @@ export function firstEndpoint(count: number, random: number): number {
   return Math.floor(random * count) % count;
 }
 
-/** Returns the endpoint to use after a failure. Of several concurrent failures, only the first advances. */
+/**
+ * Returns the index of the endpoint to use after the endpoint `failed` has failed. The index advances only if
+ * `failed` is still the current endpoint, so concurrent failures advance it once.
+ */
 export function nextEndpoint(current: number, failed: number, count: number): number {
   return current === failed ? (failed + 1) % count : current;
 }

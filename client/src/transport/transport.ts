@@ -42,8 +42,8 @@ export interface Call extends CallOptions {
   /** How long the server may hold a blocking request before it responds. */
   waitMs?: number;
   /**
-   * The path and query to use for retries instead of `target`, and a new timeout that starts when the first
-   * attempt fails. For reads only.
+   * Overrides for the retries of a read. `target` replaces the path and query. `timeoutMs` replaces the
+   * timeout, and counts from the failure of the first attempt.
    */
   retry?: { target: string; timeoutMs: number };
   /** Post-processes a response, to recognize a success that has no version header. */
@@ -67,7 +67,7 @@ const sendMsPerByte = 1_000 / 2 ** 16;
 const maxWriteMs = 50_000;
 /** Time without a response after which an endpoint is probed for liveness. Also the probe's timeout. */
 const probeAfterMs = 1_000;
-/** Maximum time for which a starting watch delays the writes of its client. */
+/** Maximum time that writes wait for a watch of the same client to start, in milliseconds. */
 const maxWriteDelayMs = 5_000;
 /**
  * Header values that every `fetch` accepts. Trailing line breaks, as in a token file, are stripped by
@@ -103,7 +103,10 @@ export class Transport {
     this.endpoint = firstEndpoint(options.endpoints.length, Math.random());
   }
 
-  /** Delays writes until `start` has settled, so that they cannot overtake the start of a watch. */
+  /**
+   * Delays this client's writes until the promise `start` has settled, for at most `maxWriteDelayMs`. A watch
+   * calls this while it starts, so that it does not miss those writes.
+   */
   delayWritesUntil(start: Promise<unknown>): void {
     const settled = withTimeout<unknown>(maxWriteDelayMs, undefined, undefined, () =>
       start.catch(() => undefined),

@@ -61,17 +61,17 @@ export function countEnforcingWorkers(
 }
 
 /**
- * Records, for each KvorumAccess object, the access policy version that first included its current
- * `metadata.generation`. Workers with at least that version enforce the object.
+ * Tracks which access policy version first included the latest spec of each KvorumAccess object. A worker
+ * enforces that spec if it has that policy version or a later one.
  */
 export class PolicyVersionTracker {
   private readonly known = new Map<string, { generation: number; version: number }>();
 
   /**
-   * Returns the access policy version that first included the current `metadata.generation` of `object`.
+   * Returns the first access policy version that included the current spec (`metadata.generation`) of
+   * `object`. If this spec has not been seen before, records and returns `version`.
    *
-   * @param version - The version of the policy that was just compiled. It is recorded if the generation is
-   *   new.
+   * @param version - The version of the latest compiled policy.
    */
   of(object: ApiObject, version: number): number {
     const generation = object.metadata?.generation ?? 0;

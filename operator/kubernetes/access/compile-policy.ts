@@ -17,8 +17,8 @@ import { asObject } from '../objects/untrusted-fields.js';
 
 const maxRejectedNames = 3;
 /**
- * Bytes reserved within the access policy's size limit for the message that names rejected KvorumAccess
- * objects. The message has at most `maxRejectedNames` names of up to 253 bytes.
+ * Space reserved in the serialized access policy for the list of rejected KvorumAccess objects, in bytes. The
+ * list has at most `maxRejectedNames` names of up to 253 bytes each.
  */
 const maxRejectedBytes = 1_024;
 

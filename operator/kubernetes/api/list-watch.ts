@@ -82,12 +82,12 @@ export class ListWatch<T extends ApiObject> {
   }
 
   /**
-   * Returns whether the cached objects were listed under the currently installed generation of their CRD. If
-   * they were not, starts a new list request. A CRD change alters which fields the API server returns, but
-   * causes no watch event for the objects.
+   * Returns whether the cached objects were listed while the current version of their CRD was installed. If
+   * the CRD has changed since, lists them again. This is needed because a CRD change alters which fields the
+   * API server returns, but causes no watch event for the objects.
    *
-   * @param versionAfter - Returns the CRD's generation, read after `listedAt`. Null means that the generation
-   *   is unknown, or that the CRD removes spec fields.
+   * @param versionAfter - Returns the CRD's `metadata.generation`, as read after the time `listedAt`. It
+   *   returns null if the generation is unknown, or if the CRD is outdated and removes spec fields.
    */
   isListedUnder(versionAfter: (listedAt: number) => number | null): boolean {
     const schemaVersion = this.synced ? versionAfter(this.listedAt) : null;

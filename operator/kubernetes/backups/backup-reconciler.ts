@@ -55,13 +55,14 @@ const interrupted = 'The backup was interrupted by an operator restart or failov
 export class BackupReconciler {
   private readonly loop: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
   /**
-   * The backup target and the latest successful backup for which the retention policy was last applied, as
-   * JSON; '' if applying it failed. The policy is applied again when either changes.
+   * Detects when the retention policy must be applied again. It contains the backup target and the latest
+   * successful backup, as JSON, from the last time that the policy was applied. It is '' if that attempt
+   * failed.
    */
   private listedState = '';
   /**
-   * The `BackupRunner` that is currently listing backups, or null. It is tracked because a runner never
-   * responds once its controller has been replaced.
+   * The `BackupRunner` whose backup listing is pending, or null. A boolean would not suffice: if the
+   * controller is replaced, its runner never responds, and the new runner must start another listing.
    */
   private listingRunner: BackupRunner | null = null;
   private retryAt = -Infinity;

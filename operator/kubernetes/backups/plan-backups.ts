@@ -91,8 +91,9 @@ export function mostFrequentSchedule(
 }
 
 /**
- * Returns the finished KvorumBackup objects that a schedule created and whose data has expired under the
- * retention policy. `expired` lists the IDs of the expired backups.
+ * Returns the finished, scheduled KvorumBackup objects whose stored backups have expired.
+ *
+ * @param expired - IDs of the backups that have expired under the retention policy.
  */
 export function expiredBackupObjects(backups: readonly KvorumBackup[], expired: readonly string[]) {
   const finished = backups.filter((backup) => backup.schedule !== '' && isBackupFinished(backup));

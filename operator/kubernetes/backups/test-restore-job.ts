@@ -47,8 +47,8 @@ export interface TestedBackup {
   /** Name of the Job. */
   name: string;
   /**
-   * ID of the latest successful backup when the Job was created. If the Job fails without reporting which
-   * backup it tested, the failure is recorded on this one.
+   * ID of the latest successful backup at the time when the Job was created. A failure is attributed to this
+   * backup if the Job does not report which backup it tested.
    */
   backup: string;
   target: TargetSpec;

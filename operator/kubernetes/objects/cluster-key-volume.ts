@@ -15,9 +15,8 @@ export function clusterKeyMounts(cluster: string): PodMounts {
 }
 
 /**
- * Returns whether a worker pod accepts only peers that have the cluster key. The only pods that do not are
- * those that release 0.2.0 configured for plaintext peer connections, until the rolling upgrade replaces
- * them.
+ * Returns whether a worker pod requires its peers to authenticate with the cluster key. This is false only
+ * for pods that release 0.2.0 created with plaintext peer connections, which a rolling upgrade replaces.
  */
 export function requiresClusterKey({ containers = [] }: PodSpec = {}): boolean {
   const names = containers.flatMap(({ env = [] }) => env.map(({ name }) => name));

@@ -61,8 +61,10 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
 }
 
 /**
- * Returns the PodDisruptionBudget of the workers. Kubernetes counts only unready pods and is unaware of
- * under-replicated partitions, so `maxUnavailable` must be 0 while there are any.
+ * Returns the PodDisruptionBudget of the workers.
+ *
+ * @param maxUnavailable - Must be 0 while any partition is under-replicated. Kubernetes considers only pod
+ *   readiness, so it would otherwise allow an unsafe eviction.
  */
 export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
   const { workers: name } = objectNames(cluster.name);

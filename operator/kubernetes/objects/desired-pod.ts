@@ -106,9 +106,10 @@ function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreS
 }
 
 /**
- * Spreads the pods across nodes and zones on a best-effort basis. Zones use anti-affinity because many
- * clusters have no zone labels, and the scheduler ignores all of a pod's topology spread constraints on nodes
- * that lack the label of any of them.
+ * Returns the scheduling fields of a worker pod, which spread the pods across nodes and zones where possible.
+ *
+ * Zones use pod anti-affinity instead of a topology spread constraint. On nodes without a zone label, a zone
+ * constraint would make the scheduler ignore the per-node constraint as well.
  */
 function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
   const labelSelector = { matchLabels: workerSelector(name) };

@@ -3,9 +3,9 @@
 export type ObjectNames = ReturnType<typeof objectNames>;
 
 /**
- * Annotations that keep a cluster secure after a rollback to release 0.2.0, whose operator defaults to
- * authentication and TLS only if it finds them. They are set on the ring's ConfigMap and the worker pods.
- * This operator never reads them.
+ * Annotations that keep authentication and TLS enabled after a rollback to release 0.2.0. The operator of
+ * that release enables both by default only if the ring's ConfigMap or the worker pods have these
+ * annotations. The current operator writes them but never reads them.
  */
 export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } as const;
 /**

@@ -105,8 +105,8 @@ export interface ObservedWorker {
 export interface ObservedCluster {
   names: ObjectNames;
   /**
-   * One entry per pod ordinal, from 0 to the highest that the StatefulSet requests or the ring configuration
-   * references.
+   * The workers, indexed by pod ordinal. Includes every ordinal that the StatefulSet or the ring
+   * configuration uses.
    */
   workers: ObservedWorker[];
   /** The StatefulSet's current `spec.replicas`; 0 if it does not exist. */
@@ -116,8 +116,8 @@ export interface ObservedCluster {
    */
   revisionKnown: boolean;
   /**
-   * Whether every partition is confirmed to be fully replicated. False while a partition is still settling
-   * after a planned change.
+   * Whether the controller reports all replicas of every partition as in sync. It is briefly false after a
+   * planned change, such as a primary handover.
    */
   fullyReplicated: boolean;
 }
@@ -158,8 +158,9 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
 }
 
 /**
- * Returns the number of partitions in each health state, as reported to users. Partitions that are still
- * settling after a planned change count as fully replicated, because they have lost no redundancy.
+ * Returns the number of partitions in each health state, as reported to users. A partition that is briefly
+ * out of sync after a planned change, such as a primary handover, counts as fully replicated because it has
+ * lost no replica.
  */
 export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts {
   const counts = controller?.status.partitions ?? emptyPartitionCounts;

@@ -54,8 +54,11 @@ const neverRetained = new Set([
 ]);
 
 /**
- * Returns the `status.schema` field of a KvorumCluster. It contains the schema marker (a field that CRDs
- * older than `revision` remove), and whether spec fields are being supplied from the saved spec `record`.
+ * Builds `status.schema` of a KvorumCluster, which has two fields:
+ *
+ * - `revisionN` is the schema marker. A CRD older than `revision` removes it, which reveals that spec fields
+ *   may have been removed too.
+ * - `pruned` is true while removed spec fields are being filled in from `record`, the saved copy of the spec.
  */
 export function schemaMarker(revision: number, record: SavedClusterSpec) {
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
@@ -140,7 +143,10 @@ function missingFields(complete: Fields, spec: Fields): Fields {
   return Object.fromEntries(missing);
 }
 
-/** Returns whether the field is absent although its parent is present. */
+/**
+ * Returns whether `spec` lacks the field at `path` although it has that field's parent object. Always false
+ * for the fields in `neverRetained`.
+ */
 function isMissing(spec: Fields, path: string): boolean {
   if (neverRetained.has(path) || !/^[a-zA-Z]\w*(\.\w+)?$/.test(path)) return false;
   const [name = '', member] = path.split('.');

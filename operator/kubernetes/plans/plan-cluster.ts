@@ -98,8 +98,8 @@ function planDisruptionBudget(observation: ObservedState, frozen: boolean): Desi
 }
 
 /**
- * Returns the highest worker pod ordinal plus one. Terminating pods are included: clients can reach a removed
- * worker until it exits, and it can serve them only if the other workers still communicate with it.
+ * Returns the highest ordinal of any worker pod, plus one. Terminating pods count too: such a worker receives
+ * client requests until it exits, and needs its connections to the other workers to serve them.
  */
 function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
   return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));

@@ -169,8 +169,8 @@ function findDeletionBlocker(worker: ObservedWorker, view: ObservedCluster): str
 }
 
 /**
- * Returns a description of the first health check that the workers other than `except` fail, or '' if all are
- * healthy. Running an outdated pod template does not count as a failure.
+ * Returns what a rolling restart must wait for, such as `kv-worker-1 to become ready`, or '' if the workers
+ * are healthy. The worker `except` is not checked. A pod with an outdated template can still be healthy.
  */
 function findHealthBlocker(view: ObservedCluster, except?: ObservedWorker): string {
   const workers = membersOf(view).filter(({ id }) => id !== except?.id);

@@ -37,7 +37,8 @@ export function planScale(observation: ObservedState, view: ObservedCluster): Sc
 }
 
 /**
- * Returns the number of workers that are needed so that every PVC left by a previous installation is mounted.
+ * Returns the highest ordinal of any existing worker PVC, plus one. That many workers are needed to mount all
+ * volumes of a previous installation.
  */
 function volumeCount({ claims }: ObservedState, { names }: ObservedCluster): number {
   const ordinals = claims.map((claim) => {

@@ -136,9 +136,9 @@ function describeLowReplication({ replicationFactor }: RingRecord): string {
 }
 
 /**
- * Whether a worker is still joining the cluster and stores no replicas. The controller reports a previously
- * known worker as unreachable until its new pod sends a heartbeat, so any new pod that is not broken counts as
- * joining.
+ * Returns whether a worker is still joining the cluster, which implies that it stores no replicas. An
+ * unreachable worker also counts if it has a pod that is neither broken nor terminating, because a recreated
+ * pod is reported as unreachable until its first heartbeat.
  */
 function isJoining(view: ObservedWorker, wallMs: number): boolean {
   const { hasReplicas, worker, pod, terminating } = view;
@@ -148,7 +148,9 @@ function isJoining(view: ObservedWorker, wallMs: number): boolean {
   );
 }
 
-/** Returns a phase in which the operator is not working toward another state. */
+/**
+ * Builds the status phase for a cluster in which no operation, such as scaling or an upgrade, is progressing.
+ */
 function steadyPhase(phase: string, message: string, reason = phase): PhaseText {
   return { phase, reason, message, isProgressing: false };
 }

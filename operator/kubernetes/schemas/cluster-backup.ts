@@ -37,7 +37,10 @@ const target = z
     ]),
   });
 
-/** Returns the schema of a duration whose milliseconds are a safe integer. */
+/**
+ * Returns the schema of a duration string, such as `60s`, that matches `pattern`. The number of digits is
+ * limited so that the value in milliseconds is a safe integer.
+ */
 const duration = (pattern: RegExp) =>
   z
     .string()

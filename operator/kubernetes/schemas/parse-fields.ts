@@ -45,9 +45,9 @@ export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFiel
 }
 
 /**
- * Replaces the invalid field at the given path with the `removed` symbol. If the field is absent (a required
- * field is missing), replaces the closest enclosing field that exists. Returns false if `parent` contains no
- * part of the path.
+ * Marks an invalid field for removal by replacing its value with the `removed` symbol. If the field at the
+ * given path does not exist, marks its closest existing ancestor instead. Returns false if `parent` does not
+ * contain even the first segment of the path.
  */
 function remove(parent: Fields, [step, ...rest]: readonly PropertyKey[]): boolean {
   const name = String(step);

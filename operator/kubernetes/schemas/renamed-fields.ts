@@ -14,8 +14,8 @@ interface Rename {
   /** The previous spelling of enum values, by current value. */
   values?: Record<string, string>;
   /**
-   * Whether the CRD had a default for the field under its previous name. Existing objects then always contain
-   * the previous name, so the CRD must allow both names to be set.
+   * Whether the field had a default in the CRD before it was renamed. If so, all existing objects contain the
+   * old name, and the CRD must accept objects that set both names.
    */
   hadDefault?: boolean;
 }
