@@ -7,11 +7,11 @@ export { BackupCatalog, BackupSelectionError, formatTimestamp } from './read/bac
 export { copyRecoveryPoint } from './read/copy-recovery-point.js';
 export { CorruptBackupError } from './read/downloaded-files.js';
 export { readArchivedVersions } from './read/key-history.js';
-export { KeySource } from './read/key-source.js';
-export type { KeyReaderTask } from './read/key-source.js';
+export { BackupKeyBatchReader } from './read/key-source.js';
+export type { BackupKeyReadRequest } from './read/key-source.js';
 export { KeyReaderError, restoreKeys } from './restore-keys.js';
-export type { KeyBatchResult, KeyBatch, KeyRestoreTotals } from './restore-keys.js';
-export { InvalidTargetError, openSerializedTarget, openTarget, openTargetAt } from './targets/open-target.js';
+export type { KeyBatchResult, RestoredRowBatch, KeyRestoreTotals } from './restore-keys.js';
+export { InvalidTargetError, openSerializedTarget, openTarget, openTargetAtLocation } from './targets/open-target.js';
 export { preflightRestore } from './verify/restore-preflight.js';
 export { verifyTarget } from './verify/verify-target.js';
 export type { VerifiedBackup } from './verify/verify-target.js';

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import {
   addKeyRestoreCounts,
   emptyKeyRestoreCounts,
-  maxSampleKeys,
+  maxReportedSampleKeys,
 } from '../core/backup/key-restore-message.js';
 import type { RestoredKeyCounts } from '../platform/restore-summary.js';
 
@@ -25,7 +25,7 @@ export interface RestoredRow {
 }
 
 /** One batch of restored rows. */
-export interface KeyBatch {
+export interface RestoredRowBatch {
   rows: RestoredRow[];
   /** Number of partitions that are complete after this batch. */
   completedPartitions: number;
@@ -68,7 +68,7 @@ export interface KeyBatchResult {
 }
 
 /** The destination of a key restore. */
-export interface KeySink {
+export interface KeyRestoreDestination {
   /** Writes a non-empty batch of rows. A key that has an owner key always arrives after that owner. */
   write(rows: readonly RestoredRow[]): Promise<KeyBatchResult>;
   /** Called after each batch with the totals so far and the number of completed partitions. */
@@ -79,7 +79,7 @@ export interface KeySink {
  * Writes every batch of `source` to `sink`, and returns the totals. To limit the load on the cluster, each
  * write is followed by a pause of the same duration. Errors of the source and the sink are propagated.
  */
-export async function restoreKeys(source: AsyncIterable<KeyBatch>, sink: KeySink): Promise<KeyRestoreTotals> {
+export async function restoreKeys(source: AsyncIterable<RestoredRowBatch>, sink: KeyRestoreDestination): Promise<KeyRestoreTotals> {
   const samples = { created: [], replaced: [], kept: [] };
   let totals: KeyRestoreTotals = { counts: emptyKeyRestoreCounts, samples };
   for await (const { rows, completedPartitions, expired } of source) {
@@ -96,6 +96,6 @@ function addBatch(totals: KeyRestoreTotals, batch: KeyBatchResult): KeyRestoreTo
   const counts = addKeyRestoreCounts(totals.counts, { ...batch.counts, ended: 0 });
   const samples = { ...totals.samples };
   for (const outcome of ['created', 'replaced', 'kept'] as const)
-    samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, maxSampleKeys);
+    samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, maxReportedSampleKeys);
   return { counts, samples };
 }

@@ -28,7 +28,7 @@ export interface ArchivedVersion {
   expiring?: boolean;
 }
 
-export interface ArchiveOptions extends ConnectionOptions {
+export interface ArchiveLookupOptions extends ConnectionOptions {
   /**
    * ID of the cluster whose log archive is read. It may also name one timeline of that cluster (the separate
    * history that starts after confirmed data loss). Defaults to the running cluster's ID if the backup target
@@ -41,17 +41,17 @@ export interface ArchiveOptions extends ConnectionOptions {
  * Yields the archived versions of a key, latest first, without their values. With `wantedVersion`, yields
  * only that version, with its value. `target` is the location of the backups.
  */
-export async function* archivedVersions(
+export async function* listArchivedVersions(
   target: string,
   key: string,
-  options: ArchiveOptions,
+  options: ArchiveLookupOptions,
   wantedVersion?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const { BackupCatalog, openTargetAt, readArchivedVersions } = await import('../backup/index.js');
+  const { BackupCatalog, openTargetAtLocation, readArchivedVersions } = await import('../backup/index.js');
   const { sourceCluster: store = '' } = options;
   const defaultStore = options.sourceCluster === undefined ? await runningClusterId(options) : '';
   try {
-    const catalog = await BackupCatalog.open(await openTargetAt(target));
+    const catalog = await BackupCatalog.open(await openTargetAtLocation(target));
     const workDirectory = createPrivateDirectory(tmpdir(), 'kvorum-history-');
     const versions = readArchivedVersions(catalog, { store, defaultStore }, Buffer.from(key), workDirectory);
     for await (const { epoch, seq, isDelete, contentType, value, logTimeMs, isExpiring } of versions) {

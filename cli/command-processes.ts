@@ -10,7 +10,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Identifies the processes of a running command. It is sent to the watchdog as JSON. */
-export interface CommandIdentity {
+export interface ProcessTreeIdentity {
   pid: number;
   /**
    * A random ID in the environment of an interactive command. Child processes inherit it, which identifies
@@ -37,7 +37,7 @@ const pollMs = 20;
  */
 const killTimeoutMs = 5_000;
 
-export class CommandProcesses {
+export class CommandProcessTree {
   /**
    * The command's processes as of the last scan. They are kept so that a process is still found after its
    * parent has exited.
@@ -45,7 +45,7 @@ export class CommandProcesses {
   private members: ProcessEntry[] = [];
   private session: number | undefined;
 
-  constructor(readonly identity: CommandIdentity) {}
+  constructor(readonly identity: ProcessTreeIdentity) {}
 
   /** Sends a signal to every process of the command, once. */
   signal(name: NodeJS.Signals): void {
@@ -127,7 +127,7 @@ function readProcFs(): ProcessEntry[] {
 }
 
 /** Lists running processes with `ps`. Without `ps`, reports only whether the command's process exists. */
-function readPs({ pid: root, parentPid }: CommandIdentity): ProcessEntry[] {
+function readPs({ pid: root, parentPid }: ProcessTreeIdentity): ProcessEntry[] {
   const columns = ['pid=', 'ppid=', 'pgid=', 'stat='].flatMap((column) => ['-o', column]);
   const { status, stdout } = spawnSync('ps', ['-A', ...columns], { encoding: 'latin1' });
   if (status !== 0) return send(root, 0) ? [{ pid: root, parent: parentPid, group: root }] : [];

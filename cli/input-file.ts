@@ -19,14 +19,14 @@ export async function* readInput(name: string): AsyncGenerator<Uint8Array, void,
 }
 
 /** A private temporary copy of an input, for commands that validate it before they use it. */
-export class Spool {
+export class InputTempFile {
   private constructor(private readonly file: FileHandle) {}
 
   /** Creates the file and unlinks it immediately, so that no data is left behind if the process is killed. */
-  static async create(): Promise<Spool> {
+  static async create(): Promise<InputTempFile> {
     const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-spool-')).catch(rethrowSpoolError);
     try {
-      return new Spool(await open(path.join(directory, 'input'), 'wx+', 0o600).catch(rethrowSpoolError));
+      return new InputTempFile(await open(path.join(directory, 'input'), 'wx+', 0o600).catch(rethrowSpoolError));
     } finally {
       await rm(directory, { recursive: true, force: true });
     }

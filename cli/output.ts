@@ -56,7 +56,7 @@ export function printNotice(text: string): void {
 }
 
 /** Runs `operation`, and prints a notice to a terminal if it has not finished after two seconds. */
-export async function withSlowNotice<Result>(operation: () => Promise<Result>): Promise<Result> {
+export async function withSlowOperationNotice<Result>(operation: () => Promise<Result>): Promise<Result> {
   const notify = () => {
     if (process.stderr.isTTY) printNotice('no response yet; retrying until --timeout expires');
   };

@@ -4,7 +4,7 @@ import { Command, Option } from 'commander';
 import { addAuthCommands } from './commands/auth.js';
 import { addBackupCommand, addBackupKeygenCommand } from './commands/backup.js';
 import { addCompletionCommands } from './commands/completion.js';
-import { durationOption, type ActionFactory } from './commands/definition.js';
+import { createDurationOption, type CommandActionFactory } from './commands/definition.js';
 import { addHistoryCommands } from './commands/history.js';
 import { addImportExportCommands } from './commands/import-export.js';
 import { addKeyCommands } from './commands/keys.js';
@@ -57,11 +57,11 @@ export function createProgram(run: CommandRunner): Command {
       'comma-separated worker URLs (default: KVORUM_URL, or localhost:7401 to 7404)',
     )
     .option('--ca <FILE>', 'PEM file with the CA certificate to trust (default: KVORUM_CA)')
-    .addOption(durationOption('--timeout <TIME>', timeoutHelp, '15s'))
+    .addOption(createDurationOption('--timeout <TIME>', timeoutHelp, '15s'))
     .addOption(new Option('-o, --output <FORMAT>', 'output format').choices(['text', 'json']).default('text'))
     .addHelpText('after', helpFooter());
   addKubeOptions(program);
-  const action: ActionFactory = (access, handler) =>
+  const action: CommandActionFactory = (access, handler) =>
     function (this: Command) {
       const parameters = [...(this.processedArgs as unknown[]), this.optsWithGlobals()];
       return run(access === 'write', () => handler(...(parameters as never[])));

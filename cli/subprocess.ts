@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
-import { checkIntervalMs, safetyMarginMs } from '../client/src/recipes/keepalive-timing.js';
-import { CommandProcesses } from './command-processes.js';
+import { expiryCheckIntervalMs, expirySafetyMarginMs } from '../client/src/recipes/keepalive-timing.js';
+import { CommandProcessTree } from './command-processes.js';
 import { UsageError } from './exit-codes.js';
 import { printNotice } from './output.js';
-import { sendToWatchdog, maxGraceMs, monotonicMs } from './watchdog.js';
+import { sendToWatchdog, maxSigtermGraceMs, monotonicMs } from './watchdog.js';
 
 /** The lock or job claim under which a command runs. */
 interface Lease {
@@ -28,7 +28,7 @@ interface CommandOptions {
   input?: Uint8Array;
 }
 
-export interface CommandExit {
+export interface SubprocessExit {
   /** The exit code, or 128 plus the signal number if a signal terminated the command. */
   code: number;
   /** The signal that the CLI received while the command was running, if any. */
@@ -53,10 +53,10 @@ const markerVariable = '_KVORUM_COMMAND_IDS';
  *
  * @throws {@link UsageError} if the command cannot be started.
  */
-export async function runCommand(
+export async function runSubprocess(
   [program = '', ...words]: readonly string[],
   { environment, lease, input }: CommandOptions,
-): Promise<CommandExit> {
+): Promise<SubprocessExit> {
   lease?.signal.throwIfAborted();
   const marker = isInteractive() ? randomUUID() : null;
   const markers =
@@ -81,7 +81,7 @@ export async function runCommand(
       const [error] = (await once(child, 'error')) as [Error];
       throw new UsageError(`cannot run ${program}: ${error.message}`);
     }
-    const processes = new CommandProcesses({ pid: child.pid, marker, parentPid: process.pid });
+    const processes = new CommandProcessTree({ pid: child.pid, marker, parentPid: process.pid });
     supervisor = new Supervisor(processes, lease);
     // The command may exit without reading its input.
     child.stdin?.on('error', () => undefined).end(input);
@@ -117,11 +117,11 @@ class Supervisor {
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
-    readonly processes: CommandProcesses,
+    readonly processes: CommandProcessTree,
     private readonly lease: Lease | undefined,
   ) {
     // The other half of the safety margin remains for clock drift and late timers.
-    this.graceMs = Math.min(maxGraceMs, safetyMarginMs(lease?.ttlMs ?? Infinity) / 2);
+    this.graceMs = Math.min(maxSigtermGraceMs, expirySafetyMarginMs(lease?.ttlMs ?? Infinity) / 2);
     lease?.signal.addEventListener('abort', this.onLeaseLost);
     this.updateWatchdog();
   }
@@ -163,7 +163,7 @@ class Supervisor {
     sendToWatchdog({ command: this.processes.identity, terminateAt, killAt, isTerminated });
     clearTimeout(this.timer);
     if (lease === undefined || remainingMs === Infinity) return;
-    this.timer = setTimeout(() => this.updateWatchdog(), Math.min(checkIntervalMs(lease.ttlMs), remainingMs));
+    this.timer = setTimeout(() => this.updateWatchdog(), Math.min(expiryCheckIntervalMs(lease.ttlMs), remainingMs));
   }
 }
 

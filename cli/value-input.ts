@@ -1,7 +1,7 @@
 /** Reads the value for `put` or `enqueue` from the argument, stdin or a file. */
 import { createReadStream, fstatSync } from 'node:fs';
 import { UsageError } from './exit-codes.js';
-import { readAtMost } from '../platform/read-at-most.js';
+import { readStreamWithLimit } from '../platform/read-at-most.js';
 
 export interface ValueInput {
   bytes: Uint8Array;
@@ -46,7 +46,7 @@ function isStdinRedirected(): boolean {
 }
 
 async function readAll(stream: AsyncIterable<Uint8Array>, name: string): Promise<Uint8Array> {
-  const bytes = await readAtMost(stream, maxValueBytes).catch((error: unknown) => {
+  const bytes = await readStreamWithLimit(stream, maxValueBytes).catch((error: unknown) => {
     throw new UsageError(`cannot read ${name}: ${(error as Error).message}`, { cause: error });
   });
   if (bytes === null) throw new UsageError(`${name} exceeds the maximum value size of 16 MiB`);

@@ -1,15 +1,15 @@
 /** The watchdog process (see `watchdog.ts`). It reads instructions from stdin, which closes when the CLI exits. */
 import { createInterface } from 'node:readline';
-import { CommandProcesses } from './command-processes.js';
-import { maxGraceMs, monotonicMs, type WatchdogCommand } from './watchdog.js';
+import { CommandProcessTree } from './command-processes.js';
+import { maxSigtermGraceMs, monotonicMs, type WatchdogCommand } from './watchdog.js';
 
 let instruction: WatchdogCommand | null = null;
 let timer: NodeJS.Timeout | undefined;
 
 async function stop({ command, killAt, isTerminated }: WatchdogCommand): Promise<void> {
   instruction = null;
-  const deadline = Math.min(killAt ?? Infinity, monotonicMs() + maxGraceMs);
-  const processes = new CommandProcesses(command);
+  const deadline = Math.min(killAt ?? Infinity, monotonicMs() + maxSigtermGraceMs);
+  const processes = new CommandProcessTree(command);
   if (!isTerminated) processes.signal('SIGTERM');
   processes.signal('SIGCONT');
   await processes.reap(() => monotonicMs() >= deadline);

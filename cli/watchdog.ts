@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import type { CommandIdentity } from './command-processes.js';
+import type { ProcessTreeIdentity } from './command-processes.js';
 import { printNotice } from './output.js';
 
 /**
@@ -14,7 +14,7 @@ import { printNotice } from './output.js';
  * replaces the previous instruction. The line `null` means that no command is running.
  */
 export interface WatchdogCommand {
-  command: CommandIdentity;
+  command: ProcessTreeIdentity;
   /**
    * Time at which to send SIGTERM, on the {@link monotonicMs} clock; null if there is no deadline. `killAt`
    * is the equivalent for SIGKILL.
@@ -26,7 +26,7 @@ export interface WatchdogCommand {
 }
 
 /** Maximum time between SIGTERM and SIGKILL when a lock or claim is lost or no longer renewed. */
-export const maxGraceMs = 2_000;
+export const maxSigtermGraceMs = 2_000;
 
 let input: Writable | undefined;
 

@@ -104,6 +104,6 @@ export class KvorumError extends Error {
  * Returns the stable URN of an error code, for the `type` member of a problem document (RFC 9457 section
  * 3.1.1).
  */
-export function errorType(code: ErrorCode): string {
+export function errorTypeUrn(code: ErrorCode): string {
   return `urn:kvorum:error:${code}`;
 }

@@ -1,13 +1,13 @@
 /** Defines and validates the worker's settings. */
 import {
   accessSettings,
-  originSettings,
+  allowedOriginSettings,
   deploymentIdSetting,
   validateClusterKeySettings,
   clusterKeySettings,
   readModeSetting,
 } from '../platform/configuration/shared-settings.js';
-import { backupIdentitySetting } from '../platform/configuration/backup-identity-setting.js';
+import { backupDecryptionKeySetting } from '../platform/configuration/backup-identity-setting.js';
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { validateTlsSettings, tlsSettings } from '../platform/configuration/tls-settings.js';
 import {
@@ -41,7 +41,7 @@ export const workerSettings = {
   dataDir: stringSetting({ description: 'data directory (required)', default: null, placeholder: 'DIR' }),
   deploymentId: deploymentIdSetting,
   ...clusterKeySettings,
-  ...originSettings,
+  ...allowedOriginSettings,
   ...accessSettings,
   waitForAccessPolicy: booleanSetting({
     description: 'reject client requests until the access policy has been received from the cluster',
@@ -78,7 +78,7 @@ export const workerSettings = {
     default: '',
     placeholder: 'DIR',
   }),
-  ...backupIdentitySetting,
+  ...backupDecryptionKeySetting,
   handoverTimeoutMs: durationSetting({
     description: 'maximum time to wait at shutdown for primaries to be handed over to other workers',
     defaultMs: 8_000,

@@ -16,15 +16,15 @@ import {
   createRestorer,
 } from './backup/create-supervisors.js';
 import { Gateway } from './cluster/coordinator/gateway.js';
-import { TcpControllers } from './cluster/peers/tcp-controllers.js';
+import { TcpControllerConnections } from './cluster/peers/tcp-controllers.js';
 import { TcpListener } from './cluster/peers/tcp-listener.js';
-import { createGatewayTransport, TcpPeers } from './cluster/peers/tcp-peers.js';
+import { createGatewayTransport, TcpPeerConnections } from './cluster/peers/tcp-peers.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
 import { monitorFreeSpace } from './storage/free-space-monitor.js';
 import { PolicyFile } from './storage/policy-file.js';
 import { quarantineLocalStore, openLocalStore, type LocalStore } from './storage/open-local-store.js';
 import { deleteQuarantinedStore, type QuarantineKind } from './storage/quarantine.js';
-import { DataLossError, ForeignStoreError, DataDirectoryLockedError } from './storage/storage-error.js';
+import { DataLossError, StoreIdentityMismatchError, DataDirectoryLockedError } from './storage/storage-error.js';
 import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
 import { PeerMessageDispatcher } from './cluster/peers/peer-message-dispatcher.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
@@ -36,19 +36,19 @@ import {
   createWorkerProbes,
   PendingReconfigurations,
 } from './telemetry/status/status-providers.js';
-import { RejectedConfiguration } from './telemetry/status/rejected-configuration.js';
+import { ConfigRejectionTracker } from './telemetry/status/rejected-configuration.js';
 import { Worker } from './replica/worker.js';
 import { LatencyHistory } from '../core/status-snapshot/latency-history.js';
 import {
   backupCredentialsVariable,
   setDecryptionKeyVariable,
 } from '../platform/configuration/backup-identity-setting.js';
-import { LoopbackBypass } from '../platform/http/loopback-bypass.js';
+import { LoopbackAuthBypass } from '../platform/http/loopback-bypass.js';
 import { SystemClock } from '../platform/time/clock.js';
 import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { checksum } from '../platform/checksum.js';
 import { EndOfTickScheduler } from '../platform/time/end-of-tick.js';
-import { listenOn } from '../platform/listen.js';
+import { listenOnAddress } from '../platform/listen.js';
 import { createLogger, createLogCounts } from '../platform/logger.js';
 import { registerProcessMetrics } from '../platform/metrics/process-collector.js';
 import { Metrics } from '../platform/metrics/metrics.js';
@@ -107,13 +107,13 @@ if (values.backupCredentials !== '') process.env[backupCredentialsVariable] = va
 setDecryptionKeyVariable(values.backupIdentity);
 /** Stores the access policy that the cluster distributes. Undefined if the policy comes from a file. */
 const policyFile = values.accessPolicyFile === '' ? new PolicyFile(dataDir, logger) : undefined;
-const rejected = new RejectedConfiguration();
+const rejected = new ConfigRejectionTracker();
 try {
   await run();
 } catch (error) {
   if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.isTransient);
   if (error instanceof DataDirectoryLockedError) await exitWithStartupError(logger, error.message, true);
-  if (error instanceof ForeignStoreError || error instanceof ClusterKeyError)
+  if (error instanceof StoreIdentityMismatchError || error instanceof ClusterKeyError)
     await exitWithStartupError(logger, error.message);
   logger.error('failed to start the worker', errorLogFields(error));
   process.exit(failureExitCode);
@@ -145,8 +145,8 @@ async function run(): Promise<void> {
   };
   const restorer = createRestorer(configuration, { clock, store, logger, end: () => worker.end() });
   const tablePath = store.paths.table;
-  const peers: TcpPeers = new TcpPeers(streams, () => inbox);
-  const controllers: TcpControllers = new TcpControllers(logger, () => inbox);
+  const peers: TcpPeerConnections = new TcpPeerConnections(streams, () => inbox);
+  const controllers: TcpControllerConnections = new TcpControllerConnections(logger, () => inbox);
   const worker: Worker = new Worker({
     id,
     clusterId,
@@ -211,8 +211,8 @@ interface Components {
   worker: Worker;
   gateway: Gateway;
   ticker: Ticker;
-  peers: TcpPeers;
-  controllers: TcpControllers;
+  peers: TcpPeerConnections;
+  controllers: TcpControllerConnections;
   restorer: LocalStoreRestorer;
   tracer: Tracer | null;
   /** The cluster keys that secure communication between processes. */
@@ -265,17 +265,17 @@ async function serve(
     latency,
     authorizer,
     tls,
-    loopbackBypass: new LoopbackBypass(values.allowUnauthenticatedLoopback),
+    loopbackBypass: new LoopbackAuthBypass(values.allowUnauthenticatedLoopback),
     allowedHosts: values.allowedHosts,
     allowedOrigins: values.allowedOrigins,
     statusPageUrl: values.statusPageUrl,
   });
   const { host } = values;
   const peerPort = await listener.listen({ host, port: values.peerPort });
-  const port = await listenOn(api.server, host, values.port);
+  const port = await listenOnAddress(api.server, host, values.port);
   if (values.opsPort > 0) {
     const opsServer = createOpsServer({ probes: createWorkerProbes(sources), metrics }, api.faults);
-    await listenOn(opsServer, host, values.opsPort);
+    await listenOnAddress(opsServer, host, values.opsPort);
   }
   worker.start();
   ticker.start();

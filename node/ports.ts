@@ -15,29 +15,29 @@ import type { SerializedPolicy } from '../core/protocol/messages/access-policy-m
 import type { ConfigurationKind } from '../core/protocol/model/configuration-kind.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
 import type { Limits } from '../core/limits.js';
-import type { Checksum, Entry } from '../core/protocol/wire/entry.js';
+import type { ChecksumFunction, Entry } from '../core/protocol/wire/entry.js';
 import type {
-  LogCommand,
-  LogResult,
-  PeerBoot,
+  LogWriterCommand,
+  LogWriterResult,
+  PeerBootRecord,
   RecoveredLocalStore,
 } from '../core/protocol/messages/log-command.js';
 import type { ReadOperation, Row, WriteOperation } from '../core/protocol/model/operation.js';
 import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../core/protocol/messages/change-feed-message.js';
-import type { HistoryQuery, LogRangeRead, HistoryResult } from '../core/protocol/messages/history-message.js';
+import type { HistoryQuery, LogRangeReadRequest, HistoryResult } from '../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
-import type { RangeRead, TableRange } from '../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
-import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
+import type { RingMember, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './cluster/watch/change.js';
 import type { PartitionLogPositions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
 import type { ReadCallback, WriteCallback } from '../core/replication/state/effect.js';
-import type { ChangesCallback, LogRangeCallback } from '../core/replication/primary/change-feed-reads.js';
-import type { RangeCallback } from '../core/replication/primary/range-reads.js';
+import type { ChangeFeedReadCallback, LogRangeReadCallback } from '../core/replication/primary/change-feed-reads.js';
+import type { RangeReadCallback } from '../core/replication/primary/range-reads.js';
 
 export type { Clock };
 
@@ -47,12 +47,12 @@ export interface Timers {
 }
 
 /** The replication log on disk. A single writer executes all commands in submission order. */
-export interface Log {
+export interface ReplicationLogStore {
   /**
    * Executes commands, and calls `done` with their results in order once all are durable. An I/O error exits
    * the process instead.
    */
-  submit(commands: LogCommand[], done: (results: LogResult[]) => void): void;
+  submit(commands: LogWriterCommand[], done: (results: LogWriterResult[]) => void): void;
   /**
    * Reads a partition's entries starting at `fromSeq`, up to `bytesMax` bytes but at least one entry. The
    * result is empty if `fromSeq` is not in the log on disk. Reads see all durable entries.
@@ -75,7 +75,7 @@ export interface AppliedPosition {
 }
 
 /** The key-value table. It contains only committed entries, which are applied asynchronously. */
-export interface Table {
+export interface KeyValueTable {
   /**
    * Reads a row synchronously on a dedicated connection. Returns null if there is none, or `corrupt` on a
    * checksum mismatch.
@@ -89,7 +89,7 @@ export interface Table {
   /** Returns the size of a value without reading it, or 0 if the row is missing or unreadable. */
   valueBytes(partition: number, key: Uint8Array): number;
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt';
   /**
    * Looks up an idempotency record: the stored result of a write, which is used to recognize retries. Returns
    * the latest record for the idempotency key and data key that `recordId` identifies, or null if there is
@@ -159,14 +159,14 @@ export interface PolicyStore {
 }
 
 /** The connections to other workers. */
-export interface Peers {
+export interface WorkerPeerConnections {
   /**
    * Queues a message, to be sent in one batch at the end of the event loop iteration. It is dropped if the
    * peer is not connected or its queue is full.
    */
   send(peer: WorkerId, message: PeerMessage): void;
   /** Sets the workers to stay connected to, and their addresses. */
-  connect(members: ReadonlyMap<WorkerId, Member>): void;
+  connect(members: ReadonlyMap<WorkerId, RingMember>): void;
 }
 
 /** Sends reports over the connections that controllers have opened to this worker. */
@@ -175,8 +175,8 @@ export interface ControllerConnections {
 }
 
 /** The events that the network adapters deliver to the worker. */
-export interface WorkerInbox {
-  peerConnected(peer: PeerBoot): void;
+export interface WorkerNetworkHandlers {
+  peerConnected(peer: PeerBootRecord): void;
   peerDisconnected(peer: WorkerId): void;
   peerMessages(peer: WorkerId, messages: PeerMessage[]): void;
   controllerConnected(controller: string, runId: string): void;
@@ -199,14 +199,14 @@ export interface LocalReplicas {
   /** Executes a read as primary, or as any replica if the operation allows it. */
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void;
   /** Reads part of a range from one partition, as of a single point in time. */
-  readRange(partition: number, epoch: number, read: RangeRead, done: RangeCallback): void;
+  readRange(partition: number, epoch: number, read: PartitionRangeRead, done: RangeReadCallback): void;
   /**
    * Reads a partition's committed log entries after a given log position. This worker must be the partition's
    * primary.
    */
-  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangesCallback): void;
+  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangeFeedReadCallback): void;
   /** Reads committed entries from any replica that still has them. */
-  readHistory(partition: number, read: LogRangeRead, done: LogRangeCallback): void;
+  readHistory(partition: number, read: LogRangeReadRequest, done: LogRangeReadCallback): void;
   /**
    * Returns the time of the partition's replicated clock (the log time) in milliseconds, or null if this
    * worker is not the partition's primary.
@@ -289,7 +289,7 @@ export interface KvBackend {
 }
 
 /** Restores a backup into new database files, while the worker keeps using its current ones. */
-export interface Restorer {
+export interface BackupRestorer {
   /**
    * Starts or continues restoring a backup, and returns the progress.
    *
@@ -324,18 +324,18 @@ export interface WorkerOptions {
   /** The state of the local store when it was opened. */
   recovered: RecoveredLocalStore;
   clock: Clock;
-  log: Log;
-  table: Table;
-  peers: Peers;
+  log: ReplicationLogStore;
+  table: KeyValueTable;
+  peers: WorkerPeerConnections;
   /** Returns the bytes queued for a peer, excluding low-priority messages. Defaults to 0. */
   queuedTo?: (peer: WorkerId) => number;
   controllers: ControllerConnections;
   /** Restores this worker's database files from a backup. If omitted, the worker cannot do that. */
-  restorer?: Restorer;
+  restorer?: BackupRestorer;
   /** Handles the controller's backup commands. If omitted, this worker cannot write backups. */
   backups?: BackupHandlers;
   keyRestores?: KeyRestoreHandler;
-  checksum: Checksum;
+  checksum: ChecksumFunction;
   /**
    * Persists the access policy received from the controller. Omitted if the cluster does not distribute one.
    */

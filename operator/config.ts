@@ -3,7 +3,7 @@ import { limitSettings, limitsFromSettings } from '../platform/configuration/lim
 import { backupSettings } from '../platform/configuration/backup-settings.js';
 import {
   acceptDataLossSetting,
-  originSettings,
+  allowedOriginSettings,
   deploymentIdSetting,
   validateClusterKeySettings,
   clusterKeySettings,
@@ -20,7 +20,7 @@ import {
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
 import { readSettings } from '../platform/process-lifecycle.js';
 import { validateCronExpression } from './backup/cron-schedule.js';
-import { parseWorkerEntry } from './worker-list.js';
+import { parseWorkerListEntry } from './worker-list.js';
 import { parseRestoreSpec } from '../core/backup/restore-spec.js';
 import { parseTarget } from '../core/backup/target-spec.js';
 import type { Limits } from '../core/limits.js';
@@ -47,7 +47,7 @@ const mode = enumSetting({
 /** Settings that the controller process has in both local and Kubernetes mode. */
 export const processSettings = {
   mode,
-  ...originSettings,
+  ...allowedOriginSettings,
   host: stringSetting({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
   port: integerSetting({
     description: 'HTTP port for the status page, the status API and metrics',
@@ -77,7 +77,7 @@ export const controllerSettings = {
   workers: listSetting({
     description: 'comma-separated workers, each as ID@HOST:PEERPORT:CLIENTPORT[/ZONE] (required)',
     placeholder: 'LIST',
-    parseItem: parseWorkerEntry,
+    parseItem: parseWorkerListEntry,
   }),
   partitions: integerSetting({
     description: 'number of partitions, a power of two; cannot be changed after the cluster is created',

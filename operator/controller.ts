@@ -1,13 +1,13 @@
 /**
  * I/O adapter around the controller state machine. Converts incoming calls into events for
- * `ControllerMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
+ * `ControllerStateMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
  */
 import type { LogFields } from '../core/log-event.js';
 import { buildClusterStatus, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ConsistentCut } from '../core/backup/consistent-cut.js';
 import type { ControlEffect, ControlEvent } from '../core/control/control-event.js';
-import { ControllerMachine } from '../core/control/controller-machine.js';
-import type { ControllerView } from '../core/control/status/controller-view.js';
+import { ControllerStateMachine } from '../core/control/controller-machine.js';
+import type { ControllerStatusInput } from '../core/control/status/controller-view.js';
 import type { Limits } from '../core/limits.js';
 import type { SerializedPolicy } from '../core/protocol/messages/access-policy-message.js';
 import type { WorkerReport } from '../core/protocol/messages/control-message.js';
@@ -28,7 +28,7 @@ export interface ControllerLogEvent {
  * Multiplier for the tick interval while the controller is idle. It must stay small, because a longer
  * interval delays the detection of missed heartbeats.
  */
-export const idleTickFactor = 4;
+export const idleTickIntervalFactor = 4;
 
 export interface ControllerOptions {
   /** ID of this controller, unique among the controllers of a cluster. */
@@ -76,7 +76,7 @@ export interface ControllerOptions {
 
 /** Runs the controller state machine, together with backups, the log archive and key restores. */
 export class Controller implements ControllerInbox {
-  private readonly machine: ControllerMachine;
+  private readonly machine: ControllerStateMachine;
   private readonly stats: OperatorStats;
   readonly backups: BackupRunner;
   readonly log: LogArchiveRunner;
@@ -91,7 +91,7 @@ export class Controller implements ControllerInbox {
   constructor(private readonly options: ControllerOptions) {
     this.stats = options.stats ?? new OperatorStats();
     const { control } = this.stats;
-    this.machine = new ControllerMachine({ ...options, home: options.deploymentId, stats: control });
+    this.machine = new ControllerStateMachine({ ...options, home: options.deploymentId, stats: control });
     const { clusterId, deploymentId, release = '', clock, connections, observe } = options;
     const shared = {
       ...{ clusterId, deploymentId, release, clock },
@@ -130,7 +130,7 @@ export class Controller implements ControllerInbox {
 
   /**
    * Advances timers. Call it every `limits.tickIntervalMs`; while it returns `idle`, the interval may be {@link
-   * idleTickFactor} times as long.
+   * idleTickIntervalFactor} times as long.
    */
   tick(): 'busy' | 'idle' {
     this.step({ type: 'tick' });
@@ -174,7 +174,7 @@ export class Controller implements ControllerInbox {
     return buildClusterStatus(this.controllerView());
   }
 
-  controllerView(): ControllerView {
+  controllerView(): ControllerStatusInput {
     return this.machine.controllerView(this.options.clock.now());
   }
 

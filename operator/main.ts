@@ -14,7 +14,7 @@ import { registerControllerMetrics } from './metrics/controller-collector.js';
 import { OperatorStats } from './metrics/operator-stats.js';
 import { backupHealth } from './backup/backup-health.js';
 import { finalRestorePointTimeoutMs, writeFinalRestorePoint } from './backup/final-restore-point.js';
-import { Controller, idleTickFactor } from './controller.js';
+import { Controller, idleTickIntervalFactor } from './controller.js';
 import { ClusterEvents } from './events/cluster-events.js';
 import { readCrds } from './kubernetes/custom-resource-definition.js';
 import { clusterIdOf } from './kubernetes/objects/cluster-spec.js';
@@ -32,7 +32,7 @@ import { createStatusServer, type StatusSource } from './status-server.js';
 import { SystemTimers } from './system-timers.js';
 import { EndOfTickScheduler } from '../platform/time/end-of-tick.js';
 import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
-import { listenOn } from '../platform/listen.js';
+import { listenOnAddress } from '../platform/listen.js';
 import { createLogger, createLogCounts, type Logger } from '../platform/logger.js';
 import { registerProcessMetrics, packageVersion } from '../platform/metrics/process-collector.js';
 import { Metrics } from '../platform/metrics/metrics.js';
@@ -56,7 +56,7 @@ import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import type { Server } from 'node:http';
 import { emptyPartitionCounts, type ClusterStatus } from '../core/control/status/cluster-status.js';
-import type { ControllerView } from '../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../core/control/status/controller-view.js';
 import { assessRestartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { SettingValues } from '../platform/configuration/setting.js';
@@ -158,12 +158,12 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   const backups = { clusterId, ...startLocalBackups(controller, values, timers, stats, keys) };
   const routes = { source: localStatusSource(controller, connections), viewers: page.viewers, backups };
   const server = createStatusServer({ id, metrics, logger, allowedOrigins: values, ...routes });
-  const port = await listenOn(server, values.host, values.port);
+  const port = await listenOnAddress(server, values.host, values.port);
   page.emit('Normal', 'ControllerStarted', `${id} started`);
   controller.start();
   controller.workersExpected(values.workers.map((worker) => ({ ...worker, isSecure: values.clientTls })));
   const everyMs = limits.tickIntervalMs;
-  const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTickFactor * everyMs });
+  const ticks = new Ticker(() => controller.tick(), { everyMs, idleMs: idleTickIntervalFactor * everyMs });
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
@@ -201,7 +201,7 @@ function createLocalStatusPage(dataDir: string, options: StatusPageOptions): Sta
   return page.startPolling();
 }
 
-function safetyOf(controllerView: ControllerView | null): RestartSafety[] | null {
+function safetyOf(controllerView: ControllerStatusInput | null): RestartSafety[] | null {
   return controllerView?.view ? assessRestartSafety(controllerView) : null;
 }
 
@@ -307,7 +307,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
 
   const routes = { source: operatorStatusSource(operator), viewers: page.viewers };
   const server = createStatusServer({ id: identity, metrics, logger, allowedOrigins: values, ...routes });
-  const port = await listenOn(server, values.host, values.port);
+  const port = await listenOnAddress(server, values.host, values.port);
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));

@@ -11,7 +11,7 @@ import type {
 } from '../core/control/control-event.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
 import type { RingMetadata } from '../core/ring/ring-metadata.js';
-import type { Member, RingRecord, WorkerId } from '../core/ring/ring-record.js';
+import type { RingMember, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Address } from '../platform/stream/stream-dialer.js';
 import type { Clock } from '../platform/time/clock.js';
 
@@ -55,7 +55,7 @@ export interface RingStore {
 /** The controller's connections to the workers' peer ports. */
 export interface WorkerConnections {
   /** Sets the workers to stay connected to, with their addresses. */
-  connect(workers: ReadonlyMap<WorkerId, Pick<Member, 'host' | 'peerPort'>>): void;
+  connect(workers: ReadonlyMap<WorkerId, Pick<RingMember, 'host' | 'peerPort'>>): void;
   /** Sends a request to a worker. It is dropped if the worker is not connected. */
   send(worker: WorkerId, request: ControlRequest): void;
   /** Sends a request to `worker`, relayed by the worker `via`. */

@@ -13,7 +13,7 @@ const item =
  *
  * @throws SettingError if the entry is malformed or a port is out of range.
  */
-export function parseWorkerEntry(text: string): ExpectedWorker {
+export function parseWorkerListEntry(text: string): ExpectedWorker {
   const parts = item.exec(text);
   if (parts === null) throw new SettingError(`must contain items of the form ${form}, not '${text}'`);
   const [, id = '', address, name = '', peerPort, clientPort, zone = ''] = parts;
@@ -25,7 +25,7 @@ export function parseWorkerEntry(text: string): ExpectedWorker {
   return { ...worker, ready: null, desiredState: 'stay' };
 }
 
-export function formatWorkerEntry(worker: ExpectedWorker): string {
+export function formatWorkerListEntry(worker: ExpectedWorker): string {
   const zone = worker.zone === '' ? '' : `/${worker.zone}`;
   return `${worker.id}@${hostAndPort(worker.host, worker.peerPort)}:${worker.clientPort}${zone}`;
 }

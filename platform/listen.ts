@@ -14,7 +14,7 @@ const foreignHostCodes = new Set([...noIpv6Codes, 'EAI_AGAIN', 'EINVAL', 'ENOTFO
  */
 type AddressFault = 'host' | 'taken' | 'forbidden' | 'other';
 
-export class AddressError extends StartupError {
+export class ListenAddressError extends StartupError {
   constructor(
     /** The description of the problem, without the suggested fix. */
     readonly finding: string,
@@ -30,12 +30,12 @@ export class AddressError extends StartupError {
  * Starts listening and resolves with the bound port. `::` listens on all IPv6 and IPv4 addresses, and falls
  * back to `0.0.0.0` without IPv6.
  *
- * @throws AddressError if the address cannot be bound.
+ * @throws ListenAddressError if the address cannot be bound.
  */
-export function listenOn(server: Server, host: string, port: number): Promise<number> {
+export function listenOnAddress(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException) => {
-      if (host === '::' && noIpv6Codes.has(error.code ?? '')) resolve(listenOn(server, '0.0.0.0', port));
+      if (host === '::' && noIpv6Codes.has(error.code ?? '')) resolve(listenOnAddress(server, '0.0.0.0', port));
       else reject(addressError(error, host, port));
     };
     server.once('error', failed);
@@ -46,10 +46,10 @@ export function listenOn(server: Server, host: string, port: number): Promise<nu
   });
 }
 
-function addressError(error: NodeJS.ErrnoException, host: string, port: number): AddressError {
+function addressError(error: NodeJS.ErrnoException, host: string, port: number): ListenAddressError {
   const where = hostAndPort(host, port);
   const create = (fault: AddressFault, finding: string, remedy: string) =>
-    new AddressError(finding, remedy, fault, error);
+    new ListenAddressError(finding, remedy, fault, error);
   if (error.code === 'EADDRINUSE') {
     const remedy = 'stop that process, or choose another port';
     return create('taken', `${where} is in use by another process`, remedy);

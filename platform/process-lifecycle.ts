@@ -106,7 +106,7 @@ export function errorLogFields(error: unknown): Record<string, unknown> {
  * manager the signal is ignored. That needs an explicit handler, because Node.js does not inherit the
  * parent's setting to ignore it.
  */
-export function stopOnHangUp(stop: () => void): void {
+export function stopOnSighup(stop: () => void): void {
   const isAtTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;
   process.on('SIGHUP', () => {
     if (isAtTerminal) stop();
@@ -121,7 +121,7 @@ export function stopOnSignals(stop: (reason: string, launcherGone: boolean) => v
   process.on('SIGINT', () => {
     if (!process.connected) stop('SIGINT', false);
   });
-  stopOnHangUp(() => {
+  stopOnSighup(() => {
     if (!process.connected) stop('SIGHUP', false);
   });
   // `connected` is undefined without a launcher, and false if the launcher exited during this process's

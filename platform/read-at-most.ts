@@ -1,7 +1,7 @@
 /** Reads a stream into memory, with a size limit. */
 
 /** Returns the contents of `stream`, or null as soon as they exceed `maxBytes`. */
-export async function readAtMost(
+export async function readStreamWithLimit(
   stream: AsyncIterable<Uint8Array>,
   maxBytes: number,
 ): Promise<Buffer | null> {

@@ -14,7 +14,7 @@ export interface RestoredKeyCounts {
 }
 
 /** Sample key names to include in the messages. */
-export interface SampleKeys {
+export interface RestoreSampleKeys {
   /** Keys that were created or overwritten. */
   changed: readonly string[];
   kept: readonly string[];
@@ -25,7 +25,7 @@ const maxSamples = 3;
 /** Returns one message per outcome with a non-zero count. A dry run describes what would happen. */
 export function formatRestoreSummary(
   keys: RestoredKeyCounts,
-  samples: SampleKeys,
+  samples: RestoreSampleKeys,
   isDryRun: boolean,
 ): string[] {
   const { created, replaced, equal, kept, ended, ownerless } = keys;

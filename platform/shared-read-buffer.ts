@@ -15,7 +15,7 @@ const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
 /** Number of reads on all sockets. `EndOfTickScheduler` uses it to batch input that arrives in quick succession. */
-export const socketReadCount = { count: 0 };
+export const socketReadCounter = { count: 0 };
 
 interface ReadingHandle {
   useUserBuffer(buffer: Uint8Array): void;
@@ -35,10 +35,10 @@ export interface SocketSubscription {
  * Passes all further data of `socket` to `onBytes`. The buffer is reused after `onBytes` returns. Call this
  * in the event loop iteration in which the socket was accepted or started to connect.
  */
-export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): SocketSubscription {
+export function subscribeToSocketData(socket: Socket, onBytes: (bytes: Buffer) => void): SocketSubscription {
   let isReleased = false;
   const countedBytes = (bytes: Buffer) => {
-    socketReadCount.count += 1;
+    socketReadCounter.count += 1;
     onBytes(bytes);
   };
   const readEarly = () => {
@@ -48,7 +48,7 @@ export function receiveBytes(socket: Socket, onBytes: (bytes: Buffer) => void): 
   const install = () => {
     const isShared = readIntoShared(socket, (count) => {
       const bytes = shared.subarray(0, count);
-      socketReadCount.count += 1;
+      socketReadCounter.count += 1;
       if (isReleased) return socket.push(Buffer.from(bytes));
       onBytes(bytes);
       return true;

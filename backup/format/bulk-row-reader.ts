@@ -6,7 +6,7 @@ import type Database from 'better-sqlite3';
 import { keyspaceEnd, type KeyRange } from '../../core/protocol/model/key-range.js';
 import { contiguousRowChecksum } from '../../platform/row-checksum.js';
 
-export interface BulkRow {
+export interface BackupFileRow {
   epoch: number;
   seq: number;
   contentType: string;
@@ -26,7 +26,7 @@ type Columns = [
 ];
 
 /** Target size of one slice (a group of rows read together), in bytes. The last row may exceed this size. */
-export const rowSliceBytes = 512 * 1024;
+export const rowReadBatchBytes = 512 * 1024;
 
 const sliceSql = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
 
@@ -60,7 +60,7 @@ export class BulkRowReader {
   }
 
   /** Yields the rows with IDs in (`afterId`, `throughId`]. */
-  *slice(afterId: number, throughId: number): Generator<BulkRow, void, undefined> {
+  *slice(afterId: number, throughId: number): Generator<BackupFileRow, void, undefined> {
     const bytes = this.contentStatement.get(afterId, throughId) ?? new Uint8Array(0);
     let offset = 0;
     for (const columns of this.headerStatement.all(afterId, throughId)) {
@@ -70,7 +70,7 @@ export class BulkRowReader {
     }
   }
 
-  *range({ start, end }: KeyRange): Generator<BulkRow, void, undefined> {
+  *range({ start, end }: KeyRange): Generator<BackupFileRow, void, undefined> {
     const [first, last] = this.boundsStatement.get(start, end ?? keyspaceEnd) ?? [null, 0];
     if (first === null) return;
     for (let after = first - 1; after < last;) {
@@ -86,13 +86,13 @@ export class BulkRowReader {
     for (const length of this.lengthStatement.iterate(afterId, lastId)) {
       id += 1;
       bytes += length;
-      if (bytes >= rowSliceBytes) break;
+      if (bytes >= rowReadBatchBytes) break;
     }
     return id;
   }
 }
 
 /** Returns whether the row matches its checksum. */
-export function hasValidChecksum(partition: number, row: BulkRow): boolean {
+export function hasValidRowChecksum(partition: number, row: BackupFileRow): boolean {
   return contiguousRowChecksum(partition, row, row.keyBytes, row.content) === row.checksum;
 }

@@ -5,7 +5,7 @@
 import { Readable } from 'node:stream';
 import { AgeError, decryptStream, ageEncrypt } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { putAndVerify, TargetError, type BackupTarget } from '../targets/target.js';
+import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Name, size and hash of a file as stored in the target, after any encryption. */
 export interface StoredFileInfo {
@@ -17,7 +17,7 @@ export interface StoredFileInfo {
 /** Extension of encrypted backup files, which is the conventional one of the `age` encryption tool. */
 const encryptedExtension = '.age';
 
-export function isEncrypted(name: string): boolean {
+export function isEncryptedFileName(name: string): boolean {
   return name.endsWith(encryptedExtension);
 }
 
@@ -36,7 +36,7 @@ export async function writeDataFile(
   const isUnencrypted = recipients.length === 0;
   const stored = isUnencrypted ? content : await ageEncrypt(recipients, content);
   const storedName = isUnencrypted ? name : name + encryptedExtension;
-  const sha256 = await putAndVerify(target, storedName, stored);
+  const sha256 = await uploadAndVerifyFile(target, storedName, stored);
   return { name: storedName, bytes: stored.length, sha256 };
 }
 
@@ -53,14 +53,14 @@ export async function readDataFile(
   onChunk: (chunk: Uint8Array) => void = () => undefined,
 ): Promise<Readable> {
   const identities = target.keys?.identities ?? [];
-  if (isEncrypted(name) && identities.length === 0)
+  if (isEncryptedFileName(name) && identities.length === 0)
     throw new TargetError(
       'refused',
       `The backup is encrypted, but no private key was provided. Specify the key file with --backup-identity or ` +
         `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
     );
   const stored = tapChunks(onChunk, await target.get(name));
-  return Readable.from(isEncrypted(name) ? decryptFile(identities, stored) : stored, { objectMode: false });
+  return Readable.from(isEncryptedFileName(name) ? decryptFile(identities, stored) : stored, { objectMode: false });
 }
 
 async function* tapChunks(onChunk: (chunk: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {

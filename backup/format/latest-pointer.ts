@@ -6,10 +6,10 @@
  * restore point would go unnoticed if it was the latest.
  */
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
-import { isSafePath, joinTargetPath, pointerFileNames } from '../../core/backup/target-layout.js';
-import { isMissingFile, readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { isSafePath, joinTargetPath, latestPointerFileNames } from '../../core/backup/target-layout.js';
+import { isMissingFileError, readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 
-export type LatestPointerKind = keyof typeof pointerFileNames;
+export type LatestPointerKind = keyof typeof latestPointerFileNames;
 
 const schema = {
   subject: 'The pointer',
@@ -33,7 +33,7 @@ export async function writeLatestPointer(
 ): Promise<void> {
   const content = encodeMetadata({ format: schema.format, name });
   try {
-    await target.put(joinTargetPath(timeline, pointerFileNames[kind]), content);
+    await target.put(joinTargetPath(timeline, latestPointerFileNames[kind]), content);
   } catch (error) {
     if (!(error instanceof TargetError)) throw error;
   }
@@ -48,7 +48,7 @@ export async function readLatestPointer(target: BackupTarget, file: string): Pro
   try {
     return (parseMetadata((await readEntireFile(target, file)).toString(), schema) as { name: string }).name;
   } catch (error) {
-    if (error instanceof InvalidMetadataError || isMissingFile(error)) return null;
+    if (error instanceof InvalidMetadataError || isMissingFileError(error)) return null;
     throw error;
   }
 }

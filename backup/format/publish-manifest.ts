@@ -6,7 +6,7 @@ import { manifestFileName } from '../../core/backup/target-layout.js';
 import { parseManifest } from '../../core/backup/manifest.js';
 import { parentTimelineDirectory } from '../../core/backup/recovery-window.js';
 import { writeLatestPointer } from './latest-pointer.js';
-import { putAndVerify, type BackupTarget } from '../targets/target.js';
+import { uploadAndVerifyFile, type BackupTarget } from '../targets/target.js';
 
 /** Publishes the manifest. Returns an error message, or '' on success. */
 export async function publishManifest(
@@ -21,7 +21,7 @@ export async function publishManifest(
     const mismatch = files.find(({ name, bytes }) => sizes.get(`${directory}/${name}`) !== bytes);
     if (mismatch !== undefined)
       return `${mismatch.name} is missing from ${target.description} or has the wrong size.`;
-    await putAndVerify(target, `${directory}/${manifestFileName}`, content);
+    await uploadAndVerifyFile(target, `${directory}/${manifestFileName}`, content);
     if (outcome === 'good')
       await writeLatestPointer(target, parentTimelineDirectory(directory), 'backup', id);
     return '';

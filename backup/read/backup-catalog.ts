@@ -7,8 +7,8 @@
  */
 import * as choose from '../../core/backup/select-recovery-point.js';
 import type {
-  SelectionError,
-  TimelineScope,
+  RecoverySelectionError,
+  CandidateTimelines,
   StoredBackup,
   RecoveryTarget,
 } from '../../core/backup/select-recovery-point.js';
@@ -23,8 +23,8 @@ import {
   type RestorePointFile,
 } from '../../core/backup/recovery-window.js';
 import { groupByTimeline, type Timeline } from '../../core/backup/timelines.js';
-import { readDataFile, isEncrypted } from '../format/data-files.js';
-import { checkStoredFile, CorruptBackupError, classifyReadError } from './downloaded-files.js';
+import { readDataFile, isEncryptedFileName } from '../format/data-files.js';
+import { verifyStoredFileHash, CorruptBackupError, classifyReadError } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
 import {
   restorePointsAfterBackup,
@@ -32,7 +32,7 @@ import {
   readLogRanges,
   type LoadedRestorePoint,
 } from './restore-points.js';
-import { scanTarget } from './scan-target.js';
+import { scanBackupTarget } from './scan-target.js';
 import type { BackupTarget } from '../targets/target.js';
 
 /**
@@ -90,7 +90,7 @@ export class BackupCatalog {
    * @throws TargetError if the backup target cannot be read. All asynchronous methods can throw it, too.
    */
   static async open(target: BackupTarget): Promise<BackupCatalog> {
-    const scanned = await scanTarget(target);
+    const scanned = await scanBackupTarget(target);
     return new BackupCatalog(target, groupByTimeline(scanned), scanned.warnings);
   }
 
@@ -100,8 +100,8 @@ export class BackupCatalog {
    *
    * @throws {@link BackupSelectionError}
    */
-  scope(requested: RecoveryTarget): TimelineScope {
-    return this.unwrapSelection(choose.selectTimelineScope(this.timelines, requested, formatTimestamp));
+  scope(requested: RecoveryTarget): CandidateTimelines {
+    return this.unwrapSelection(choose.selectCandidateTimelines(this.timelines, requested, formatTimestamp));
   }
 
   /** Selects a recovery point and checks its metadata. Data files are not read. */
@@ -150,7 +150,7 @@ export class BackupCatalog {
     return `the partial backup ${newer.manifest.id} is newer than this recovery point and is not used; ${selection}`;
   }
 
-  private unwrapSelection<T extends object>(outcome: T | SelectionError): T {
+  private unwrapSelection<T extends object>(outcome: T | RecoverySelectionError): T {
     if (!('refused' in outcome)) return outcome;
     if (outcome.kind === 'damage') throw new CorruptBackupError(outcome.refused);
     const message = `${this.target.description}: ${outcome.refused}`;
@@ -216,7 +216,7 @@ export class BackupCatalog {
       (file) => partitions === undefined || file.partitions.some((partition) => partitionSet.has(partition)),
     );
     const check = (file: DataFile) =>
-      cached(this.hashChecks, `${file.name} ${file.sha256}`, () => checkStoredFile(this.target, file));
+      cached(this.hashChecks, `${file.name} ${file.sha256}`, () => verifyStoredFileHash(this.target, file));
     for await (const _ of prefetch(files, hashConcurrency, check)) continue;
   }
 
@@ -231,7 +231,7 @@ export class BackupCatalog {
     const files = await this.listDataFiles(point);
     const logFiles = files.splice(point.backup.manifest.files.length);
     for (const candidates of [files.sort((a, b) => a.bytes - b.bytes), logFiles]) {
-      const file = candidates.find(({ name }) => isEncrypted(name));
+      const file = candidates.find(({ name }) => isEncryptedFileName(name));
       if (file === undefined) continue;
       try {
         for await (const _ of await readDataFile(this.target, file.name)) break;
@@ -247,10 +247,10 @@ export class BackupCatalog {
    */
   private async findLatestIntact(requested: RecoveryTarget): Promise<IntactPoint | null> {
     const { timelines, named } = this.scope(requested);
-    const namedMs = named === undefined ? Infinity : choose.backupRecoveryPoint(named).wallMs;
+    const namedMs = named === undefined ? Infinity : choose.recoveryPointOfBackup(named).wallMs;
     const limitMs = requested.at ?? namedMs;
     for (const backup of choose.listReadableBackups(timelines)) {
-      const { wallMs: baseMs } = choose.backupRecoveryPoint(backup);
+      const { wallMs: baseMs } = choose.recoveryPointOfBackup(backup);
       if (backup.manifest.outcome !== 'good' || baseMs > limitMs) continue;
       const request = { store: '', backup: this.backupSelector(backup) };
       let best = await this.selectIfIntact(request);
@@ -286,7 +286,7 @@ export class BackupCatalog {
 
   /** Returns the value of `--backup` that selects exactly this backup. */
   private backupSelector({ directory, manifest: { id } }: StoredBackup): string {
-    const scope = choose.selectTimelineScope(this.timelines, { store: '', backup: id }, formatTimestamp);
+    const scope = choose.selectCandidateTimelines(this.timelines, { store: '', backup: id }, formatTimestamp);
     return 'refused' in scope ? directory : id;
   }
 

@@ -7,22 +7,22 @@ import path from 'node:path';
 import type Database from 'better-sqlite3';
 import { parseManifest, type BackupFile, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata.js';
-import type { CutPosition } from '../../core/backup/consistent-cut.js';
+import type { ConsistentCutPosition } from '../../core/backup/consistent-cut.js';
 import {
   expiredManifestFileName,
   manifestFileName,
   joinTargetPath,
 } from '../../core/backup/target-layout.js';
-import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
+import { CorruptBackupError, BackupFileDownloader } from './downloaded-files.js';
 import { RestoredPartition } from './restored-partition.js';
-import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
+import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
  * Archived log entries to replay on top of one partition of a backup. `tail` is the database that contains
  * the entries, and `position` is the partition's log position after the replay.
  */
-export interface LogAfterBackup {
-  position: CutPosition;
+export interface RollForwardLog {
+  position: ConsistentCutPosition;
   tail: Database.Database;
 }
 
@@ -34,7 +34,7 @@ async function readManifestFile(target: BackupTarget, directory: string): Promis
   try {
     return await readEntireFile(target, joinTargetPath(directory, manifestFileName));
   } catch (error) {
-    if (!isMissingFile(error)) throw error;
+    if (!isMissingFileError(error)) throw error;
     return readEntireFile(target, joinTargetPath(directory, expiredManifestFileName));
   }
 }
@@ -43,7 +43,7 @@ async function readManifestFile(target: BackupTarget, directory: string): Promis
 export class BackupReader {
   private constructor(
     readonly manifest: Manifest,
-    private readonly files: DownloadedFiles,
+    private readonly files: BackupFileDownloader,
   ) {}
 
   /**
@@ -56,9 +56,9 @@ export class BackupReader {
     const downloadDirectory = path.join(workDirectory, `backup-${randomBytes(4).toString('hex')}`);
     try {
       const manifest = parseManifest((await readManifestFile(target, directory)).toString());
-      return new BackupReader(manifest, new DownloadedFiles(target, directory, downloadDirectory));
+      return new BackupReader(manifest, new BackupFileDownloader(target, directory, downloadDirectory));
     } catch (error) {
-      if (!isMissingFile(error) && !(error instanceof InvalidMetadataError)) throw error;
+      if (!isMissingFileError(error) && !(error instanceof InvalidMetadataError)) throw error;
       const missing = 'Its manifest is missing, so it was never completed or has been deleted.';
       const reason = error instanceof InvalidMetadataError ? error.message : missing;
       throw new CorruptBackupError(`${directory} is not a valid backup. ${reason}`, { cause: error });
@@ -71,7 +71,7 @@ export class BackupReader {
    * @param laterLog - Later entries to apply on top of the backup.
    * @throws CorruptBackupError, TargetError
    */
-  async partition(partition: number, laterLog?: LogAfterBackup): Promise<RestoredPartition> {
+  async partition(partition: number, laterLog?: RollForwardLog): Promise<RestoredPartition> {
     const position = this.manifest.partitions.find((found) => found.partition === partition);
     if (position === undefined) throw new CorruptBackupError(`Partition ${partition} is not in this backup.`);
     const files = this.manifest.files.filter(({ partitions }) => partitions.includes(partition));

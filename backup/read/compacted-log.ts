@@ -10,7 +10,7 @@ import type { ArchivedLogFile, RestorePoint } from '../../core/backup/restore-po
 import type { Manifest } from '../../core/backup/manifest.js';
 import { logArchiveDirectory } from '../../core/backup/target-layout.js';
 import { backupFileKinds, schemaVersion } from '../format/schema.js';
-import { CorruptBackupError, DownloadedFiles } from './downloaded-files.js';
+import { CorruptBackupError, BackupFileDownloader } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
 import type { BackupTarget } from '../targets/target.js';
 
@@ -85,7 +85,7 @@ export async function compactLog(
     const [, throughSeq = 0] = log.to.partitions[partition] ?? [];
     if (log.partitions?.has(partition) !== false) insertRange.run(partition, seq, throughSeq);
   }
-  const downloads = new DownloadedFiles(target, logArchiveDirectory(log.directory), basePath);
+  const downloads = new BackupFileDownloader(target, logArchiveDirectory(log.directory), basePath);
   const fetch = async (file: ArchivedLogFile) => ({ file, localPath: await downloads.file(file) });
   try {
     for await (const { file, localPath } of prefetch(listLogFiles(log), downloadConcurrency, fetch)) {

@@ -1,5 +1,5 @@
 /** Copies the files of one recovery point to another target. */
-import { backupRecoveryPoint, type RecoveryTarget } from '../../core/backup/select-recovery-point.js';
+import { recoveryPointOfBackup, type RecoveryTarget } from '../../core/backup/select-recovery-point.js';
 import { manifestFileName, joinTargetPath } from '../../core/backup/target-layout.js';
 import type { BackupCatalog } from './backup-catalog.js';
 import { readEntireFile, type BackupTarget } from '../targets/target.js';
@@ -21,7 +21,7 @@ export async function copyRecoveryPoint(
   // A restore point that precedes the backup shows readers that retention has not pruned the start of the
   // log.
   const timelinePoints = catalog.listTimelineRestorePoints(backup);
-  const backupMs = backupRecoveryPoint(backup).wallMs;
+  const backupMs = recoveryPointOfBackup(backup).wallMs;
   const first = timelinePoints.findLast(({ wallMs }) => wallMs <= backupMs) ?? timelinePoints[0];
   if (restorePoint !== null && first !== undefined) restorePoints.push(first.name);
   const files = (await catalog.listDataFiles(point)).map(({ name }) => name);

@@ -14,7 +14,7 @@ import { joinTargetPath } from '../../core/backup/target-layout.js';
 import { AgeError } from '../../platform/age-encryption.js';
 import { backupFileKinds, schemaVersion } from '../format/schema.js';
 import { readDataFile } from '../format/data-files.js';
-import { isMissingFile, storedSha256, TargetError, type BackupTarget } from '../targets/target.js';
+import { isMissingFileError, hashStoredFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Thrown when a file of a backup or log archive is missing or corrupt. Retrying does not help. */
 export class CorruptBackupError extends Error {
@@ -33,9 +33,9 @@ function hashMismatchError(name: string): CorruptBackupError {
  * @param file - Its name is relative to the target.
  * @throws CorruptBackupError, TargetError
  */
-export async function checkStoredFile(target: BackupTarget, { name, sha256 }: HashedFile): Promise<void> {
-  const stored = await storedSha256(target, name).catch((error: unknown) => {
-    if (!isMissingFile(error)) throw error;
+export async function verifyStoredFileHash(target: BackupTarget, { name, sha256 }: HashedFile): Promise<void> {
+  const stored = await hashStoredFile(target, name).catch((error: unknown) => {
+    if (!isMissingFileError(error)) throw error;
     throw new CorruptBackupError(`${name} is missing.`, { cause: error });
   });
   if (stored !== sha256) throw hashMismatchError(name);
@@ -53,7 +53,7 @@ export async function classifyReadError(
 ): Promise<unknown> {
   if (error instanceof TargetError && error.kind === 'unreachable') return error;
   try {
-    await checkStoredFile(target, file);
+    await verifyStoredFileHash(target, file);
   } catch (failure) {
     return failure;
   }
@@ -63,7 +63,7 @@ export async function classifyReadError(
   return new CorruptBackupError(`${file.name} cannot be decoded: ${message}.`, { cause: error });
 }
 
-export class DownloadedFiles {
+export class BackupFileDownloader {
   private readonly databases = new Map<string, Database.Database>();
 
   /**

@@ -7,14 +7,14 @@ import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
 import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
 import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
-import { claimKey } from '../../core/protocol/model/queue.js';
+import { jobClaimRecordKey } from '../../core/protocol/model/queue.js';
 import { isRuleEnabled } from '../../core/safety-rules.js';
 import type { RestoredRow } from '../restore-keys.js';
 import type { RestoredPartition } from './restored-partition.js';
 import type { StoredRow } from '../../platform/row-checksum.js';
-import { valueFields } from '../../platform/value-fields.js';
+import { toJsonValueFields } from '../../platform/value-fields.js';
 
-export interface KeySelection {
+export interface KeyRestoreFilter {
   prefix: Uint8Array;
   /** Time since the backup's recovery point, in milliseconds. */
   elapsedMs: number;
@@ -35,11 +35,11 @@ type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
  */
 export function* toImportRows(
   source: Source,
-  { prefix, elapsedMs, wallMs, onExpired }: KeySelection,
+  { prefix, elapsedMs, wallMs, onExpired }: KeyRestoreFilter,
 ): Generator<RestoredRow, void, undefined> {
   const range = rangeOfPrefix(prefix);
   const expiryOf = indexExpiryRecords(source, prefix, expiryRecordKey);
-  const claimOf = indexExpiryRecords(source, prefix, claimKey);
+  const claimOf = indexExpiryRecords(source, prefix, jobClaimRecordKey);
   const toImportRow = (row: StoredRow): RestoredRow => {
     const claim = claimOf(row);
     const delayMs =
@@ -85,5 +85,5 @@ function indexExpiryRecords(
 
 function formatRow({ key, value, contentType }: StoredRow): RestoredRow {
   const type = contentType === '' ? {} : { contentType };
-  return { key: Buffer.from(key).toString('utf8'), ...valueFields(value), ...type };
+  return { key: Buffer.from(key).toString('utf8'), ...toJsonValueFields(value), ...type };
 }

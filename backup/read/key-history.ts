@@ -11,7 +11,7 @@ import { timelineTimeRange, type Timeline } from '../../core/backup/timelines.js
 import { expiryRecordKey } from '../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { BackupCatalog } from './backup-catalog.js';
-import { DownloadedFiles } from './downloaded-files.js';
+import { BackupFileDownloader } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
 import { readRestorePointsBackward } from './restore-points.js';
 
@@ -58,7 +58,7 @@ async function* readTimelineVersions(
   key: Uint8Array,
   workDirectory: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
-  const downloads = new DownloadedFiles(target, logArchiveDirectory(directory), workDirectory);
+  const downloads = new BackupFileDownloader(target, logArchiveDirectory(directory), workDirectory);
   let lastSeq = Infinity;
   try {
     for await (const { content } of readRestorePointsBackward(restorePoints, readRestorePoint)) {
@@ -76,7 +76,7 @@ async function* readTimelineVersions(
 async function readVersions(
   { partitions, files }: RestorePoint,
   key: Uint8Array,
-  downloads: DownloadedFiles,
+  downloads: BackupFileDownloader,
 ): Promise<ArchivedVersion[]> {
   const partition = partitionOf(key, partitions.length);
   const partitionFiles = files.filter((file) => file.partitions.includes(partition));

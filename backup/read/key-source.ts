@@ -6,14 +6,14 @@ import { formatRecoveryPoint, type RecoveryPointRef } from '../../core/backup/re
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { hasHashTag, partitionOf } from '../../core/ring/hash.js';
 import { BackupCatalog } from './backup-catalog.js';
-import { KeyReaderError, type KeyBatch, type RestoredRow } from '../restore-keys.js';
-import { openTarget, openTargetAt } from '../targets/open-target.js';
+import { KeyReaderError, type RestoredRowBatch, type RestoredRow } from '../restore-keys.js';
+import { openTarget, openTargetAtLocation } from '../targets/open-target.js';
 import { TargetError } from '../targets/target.js';
 import { PointInTimeReader } from './point-in-time.js';
 import { toImportRows } from './import-rows.js';
 
 /** Specifies which backup to read keys from, at which point in time, and which keys to read. */
-export interface KeyReaderTask {
+export interface BackupKeyReadRequest {
   /** The backup target, in its command-line form or parsed. */
   target: string | TargetSpec;
   /** ID of the source cluster; may be '' if the target has backups of only one cluster. */
@@ -70,12 +70,12 @@ export interface SelectedBackupInfo {
 const maxBatchRows = 500;
 const maxBatchLength = 2 ** 18;
 
-export class KeySource {
+export class BackupKeyBatchReader {
   private constructor(
     private readonly catalog: BackupCatalog,
     private readonly point: RecoveryPointRef,
     private readonly reader: PointInTimeReader,
-    private readonly task: KeyReaderTask,
+    private readonly task: BackupKeyReadRequest,
     private readonly partitions: readonly number[],
     private readonly wall: () => number,
   ) {}
@@ -86,10 +86,10 @@ export class KeySource {
    * @param wall - Returns the time in milliseconds since the Unix epoch.
    * @throws {@link KeyReaderError} if no recovery point matches, or the backup cannot be read.
    */
-  static async open(task: KeyReaderTask, wall: () => number): Promise<KeySource> {
+  static async open(task: BackupKeyReadRequest, wall: () => number): Promise<BackupKeyBatchReader> {
     try {
       const { target: location, workDirectory } = task;
-      const target = await (typeof location === 'string' ? openTargetAt(location) : openTarget(location));
+      const target = await (typeof location === 'string' ? openTargetAtLocation(location) : openTarget(location));
       const catalog = await BackupCatalog.open(target);
       const needed = ({ backup }: RecoveryPointRef) =>
         partitionsForPrefix(backup.manifest, Buffer.from(task.prefix));
@@ -101,7 +101,7 @@ export class KeySource {
       const partitions = needed(point);
       const name = formatRecoveryPoint(point);
       const reader = await PointInTimeReader.open(target, name, workDirectory, { partitions });
-      return new KeySource(catalog, point, reader, task, partitions, wall);
+      return new BackupKeyBatchReader(catalog, point, reader, task, partitions, wall);
     } catch (error) {
       throw toReaderFailure(error);
     }
@@ -119,7 +119,7 @@ export class KeySource {
    *
    * @throws {@link KeyReaderError} if the backup is corrupt or cannot be read.
    */
-  async *batches(): AsyncGenerator<KeyBatch, void, undefined> {
+  async *batches(): AsyncGenerator<RestoredRowBatch, void, undefined> {
     try {
       yield* this.readBatches();
     } catch (error) {
@@ -129,7 +129,7 @@ export class KeySource {
     }
   }
 
-  private async *readBatches(): AsyncGenerator<KeyBatch, void, undefined> {
+  private async *readBatches(): AsyncGenerator<RestoredRowBatch, void, undefined> {
     let expired = 0;
     for (const [index, partition] of this.partitions.entries()) {
       if (index < this.task.skipPartitions) continue;
@@ -169,7 +169,7 @@ function toReaderFailure(cause: unknown): KeyReaderError {
   return new KeyReaderError((cause as Error).message, isTransient, { cause });
 }
 
-function toRecoveryTarget(task: KeyReaderTask): RecoveryTarget {
+function toRecoveryTarget(task: BackupKeyReadRequest): RecoveryTarget {
   const { store, defaultStore = '', backup, atMs, isFullRestore = false } = task;
   const request = { store, defaultStore, backup, isPrefixRestore: !isFullRestore };
   return atMs === null ? request : { ...request, at: atMs };

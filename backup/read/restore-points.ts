@@ -13,7 +13,7 @@ import type { ContiguousLogRange, RestorePointFile } from '../../core/backup/rec
 import { checkBackupFormat } from '../../core/ring/data-format.js';
 import { CorruptBackupError } from './downloaded-files.js';
 import { prefetch } from './prefetch.js';
-import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
+import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 export interface LoadedRestorePoint extends RestorePointFile {
   content: RestorePoint;
@@ -77,7 +77,7 @@ export async function requireRestorePoint(
   } catch (error) {
     if (error instanceof InvalidMetadataError)
       throw new CorruptBackupError(`${name}: ${error.message}`, { cause: error });
-    if (isMissingFile(error))
+    if (isMissingFileError(error))
       throw new CorruptBackupError(`The restore point ${name} is missing.`, { cause: error });
     throw error;
   }

@@ -4,7 +4,7 @@
  * or deletion with the highest log position wins.
  */
 import Database from 'better-sqlite3';
-import type { CutPosition } from '../../core/backup/consistent-cut.js';
+import type { ConsistentCutPosition } from '../../core/backup/consistent-cut.js';
 import { keyspaceEnd, type KeyRange } from '../../core/protocol/model/key-range.js';
 import {
   idempotencyRecordChecksum,
@@ -13,7 +13,7 @@ import {
   type StoredRow,
 } from '../../platform/row-checksum.js';
 import { CorruptBackupError } from './downloaded-files.js';
-import { hasValidChecksum, BulkRowReader } from '../format/bulk-row-reader.js';
+import { hasValidRowChecksum, BulkRowReader } from '../format/bulk-row-reader.js';
 
 type ChangeColumns = [
   key: Uint8Array,
@@ -61,7 +61,7 @@ export class RestoredPartition {
    * @throws CorruptBackupError if log entries up to the requested position are missing.
    */
   constructor(
-    { partition, epoch, seq }: CutPosition,
+    { partition, epoch, seq }: ConsistentCutPosition,
     private readonly rowFiles: readonly Database.Database[],
     private readonly tails: readonly Database.Database[],
     private readonly onClose: () => void,
@@ -156,7 +156,7 @@ export class RestoredPartition {
         const { epoch, seq, contentType, checksum, keyBytes, content } = found;
         const key = content.subarray(0, keyBytes);
         if (hasChanges && isChanged.get(key) !== undefined) continue;
-        if (!hasValidChecksum(partition, found))
+        if (!hasValidRowChecksum(partition, found))
           throw new CorruptBackupError(`A row of partition ${partition} does not match its checksum.`);
         yield { key, epoch, seq, contentType, value: content.subarray(keyBytes), checksum };
       }

@@ -5,12 +5,12 @@ import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata.js';
 import * as names from '../../core/backup/target-layout.js';
 import { parentTimelineDirectory, type RestorePointFile } from '../../core/backup/recovery-window.js';
-import type { TargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
+import type { BackupTargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
 import { readLatestPointer } from '../format/latest-pointer.js';
 import { sortRestorePoints, parseRestorePointFile } from './restore-points.js';
-import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
+import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
-export interface ScannedTarget extends TargetContents {
+export interface BackupTargetScan extends BackupTargetContents {
   backups: StoredBackup[];
   /** Messages about problems in the backup target that do not prevent a restore. */
   warnings: string[];
@@ -25,7 +25,7 @@ type Listing = Map<string, Set<string>>;
  * @param prefix - Limits the scan to names with this prefix.
  * @throws {@link TargetError} if the target cannot be read.
  */
-export async function scanTarget(target: BackupTarget, prefix = ''): Promise<ScannedTarget> {
+export async function scanBackupTarget(target: BackupTarget, prefix = ''): Promise<BackupTargetScan> {
   const listing: Listing = new Map();
   for await (const { name } of target.list(prefix)) addFile(listing, name);
   const warnings: string[] = [];
@@ -75,8 +75,8 @@ async function followPointers(
   const directories = new Set<string>();
   for (const [timeline, files] of [...listing]) {
     for (const kind of ['backup', 'mark'] as const) {
-      const pointer = names.joinTargetPath(timeline, names.pointerFileNames[kind]);
-      if (!files.has(names.pointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
+      const pointer = names.joinTargetPath(timeline, names.latestPointerFileNames[kind]);
+      if (!files.has(names.latestPointerFileNames[kind]) || !names.isSafePath(pointer)) continue;
       const name = await readLatestPointer(target, pointer);
       if (name === null) {
         const subject = kind === 'mark' ? 'restore point' : kind;
@@ -149,7 +149,7 @@ async function readBackup(
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {
     if (error instanceof InvalidMetadataError) return unreadable(error.message);
-    if (!isMissingFile(error)) throw error;
+    if (!isMissingFileError(error)) throw error;
     return isPointedTo ? unreadable('The manifest of the newest backup is missing.') : null;
   }
 }

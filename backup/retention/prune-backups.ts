@@ -3,7 +3,7 @@
  * and log archive files that are no longer needed. The retention rules are in `core/backup/retention.ts`.
  */
 import {
-  sanitizeReason,
+  sanitizeFailureReason,
   type BackupCommandOf,
   type BackupReportOf,
   type BackupSummary,
@@ -18,17 +18,17 @@ import {
   manifestFileName,
 } from '../../core/backup/target-layout.js';
 import {
-  isDeletionDue,
+  isBackupDeletionDue,
   deletionGracePeriodMs,
   disabledRecoveryWindowMs,
   logRetentionCutoffMs,
   planLogDeletion,
   planRetention,
-  type ArchivedRanges,
+  type ArchivedLogRanges,
   type RetentionPolicy,
 } from '../../core/backup/retention.js';
 import { listRestorePoints, readLogRanges } from '../read/restore-points.js';
-import { isMissingFile, readEntireFile, type StoredFile, type BackupTarget } from '../targets/target.js';
+import { isMissingFileError, readEntireFile, type StoredFile, type BackupTarget } from '../targets/target.js';
 
 interface BackupDirectory {
   id: string;
@@ -75,7 +75,7 @@ export async function pruneBackups(
     const backups = kept.slice(0, maxReportedBackups).map(toBackupSummary);
     return { ...report, reason: '', backups, expired: expired.slice(0, maxReportedBackups) };
   } catch (error) {
-    return { ...report, reason: sanitizeReason((error as Error).message), backups: [], expired: [] };
+    return { ...report, reason: sanitizeFailureReason((error as Error).message), backups: [], expired: [] };
   }
 }
 
@@ -90,7 +90,7 @@ async function listLogArchive(
   directory: string,
   backups: readonly Manifest[],
   wallMs: number,
-): Promise<ArchivedRanges & { files: StoredFile[] }> {
+): Promise<ArchivedLogRanges & { files: StoredFile[] }> {
   const files: StoredFile[] = [];
   for await (const file of target.list(`${logArchiveDirectory(directory)}/`)) files.push(file);
   const newestMs = files.reduce((newest, { changedAtMs }) => Math.max(newest, changedAtMs), 0);
@@ -133,7 +133,7 @@ async function readManifest(target: BackupTarget, name: string): Promise<Manifes
     return parseManifest((await readEntireFile(target, name)).toString());
   } catch (error) {
     // The manifest is missing if a concurrent retention pass has expired the backup.
-    if (error instanceof InvalidMetadataError || isMissingFile(error)) return null;
+    if (error instanceof InvalidMetadataError || isMissingFileError(error)) return null;
     throw error;
   }
 }
@@ -161,7 +161,7 @@ async function deleteUnreferencedFiles(
   const hasManifest = files.some(({ name }) => name === manifestFileName);
   const expiredAtMs = files.find(({ name }) => name === expiredManifestFileName)?.changedAtMs ?? null;
   const newestAtMs = Math.max(...files.map(({ changedAtMs }) => changedAtMs));
-  const isDue = isDeletionDue({ hasManifest, expiredAtMs, newestAtMs }, wallMs);
+  const isDue = isBackupDeletionDue({ hasManifest, expiredAtMs, newestAtMs }, wallMs);
   const dataFiles = (manifest?.files ?? []).map(({ name }) => name);
   const referenced = new Set([manifestFileName, expiredManifestFileName, ...dataFiles]);
   const isStray = ({ name, changedAtMs }: StoredFile) =>

@@ -3,10 +3,10 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseAgeIdentities, isAgePublicKey } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
-import { TargetError, type BackupKeys, type BackupTarget } from './target.js';
+import { TargetError, type BackupEncryptionKeys, type BackupTarget } from './target.js';
 
 /** Returns a view of `target` through which data files are encrypted and decrypted with `keys`. */
-export function withBackupKeys(target: BackupTarget, keys: BackupKeys): BackupTarget {
+export function withBackupEncryption(target: BackupTarget, keys: BackupEncryptionKeys): BackupTarget {
   return {
     description: target.description,
     keys,
@@ -22,10 +22,10 @@ export function withBackupKeys(target: BackupTarget, keys: BackupKeys): BackupTa
  *
  * @throws TargetError if a public key is invalid or a private key cannot be read.
  */
-export function loadBackupKeys(
+export function loadEncryptionKeys(
   recipients: readonly string[],
   environment: NodeJS.ProcessEnv = process.env,
-): BackupKeys {
+): BackupEncryptionKeys {
   // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
   const invalid = recipients.find((text) => !isAgePublicKey(text));
   if (invalid !== undefined)

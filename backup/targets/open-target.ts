@@ -1,8 +1,8 @@
 /** Creates a backup target from its specification. The large S3 client is loaded only when needed. */
 import { parseTarget, validateTargetSpec, type TargetSpec } from '../../core/backup/target-spec.js';
-import { PvcTarget, inheritedClusterKeys } from './pvc-target.js';
+import { PvcTarget, loadClusterKeysFromEnv } from './pvc-target.js';
 import { DirectoryTarget } from './directory-target.js';
-import { loadBackupKeys, withBackupKeys } from './encrypted-target.js';
+import { loadEncryptionKeys, withBackupEncryption } from './encrypted-target.js';
 import type { BackupTarget } from './target.js';
 
 /** The location of a backup target is malformed. */
@@ -15,7 +15,7 @@ export class InvalidTargetError extends Error {
  *
  * @throws {@link InvalidTargetError} if the location is malformed.
  */
-export async function openTargetAt(location: string): Promise<BackupTarget> {
+export async function openTargetAtLocation(location: string): Promise<BackupTarget> {
   const spec = parseTarget(location);
   if (spec !== null) return openTarget(spec);
   throw new InvalidTargetError(
@@ -36,13 +36,13 @@ export async function openSerializedTarget(json: string): Promise<BackupTarget> 
 
 /** Opens the target, together with its encryption keys. @throws TargetError if a key is invalid. */
 export async function openTarget(spec: TargetSpec): Promise<BackupTarget> {
-  const keys = loadBackupKeys(spec.recipients ?? []);
-  return withBackupKeys(await openLocation(spec), keys);
+  const keys = loadEncryptionKeys(spec.recipients ?? []);
+  return withBackupEncryption(await openLocation(spec), keys);
 }
 
 async function openLocation(spec: TargetSpec): Promise<BackupTarget> {
   if ('folder' in spec) return new DirectoryTarget(spec.folder);
-  if ('claim' in spec) return new PvcTarget(spec.claim, inheritedClusterKeys());
+  if ('claim' in spec) return new PvcTarget(spec.claim, loadClusterKeysFromEnv());
   const { S3Target } = await import('./s3-target.js');
   return new S3Target(spec.s3);
 }

@@ -23,12 +23,12 @@ const requestTimeoutMs = 3_600_000;
 const statusByKind: Record<TargetErrorKind, number> = { missing: 404, refused: 403, unreachable: 503 };
 
 /** Converts an HTTP error status from the backup volume server to the corresponding kind of `TargetError`. */
-export function failureKindForStatus(status: number): TargetErrorKind {
+export function httpStatusToErrorKind(status: number): TargetErrorKind {
   if (status === statusByKind.missing) return 'missing';
   return status >= 500 ? 'unreachable' : 'refused';
 }
 
-export function createPvcServer(directory: DirectoryTarget, keys: ClusterKeys): Server {
+export function createBackupFileServer(directory: DirectoryTarget, keys: ClusterKeys): Server {
   const options = { requestTimeout: requestTimeoutMs };
   const server = createServer(options, (request, response) => void serve(directory, request, response));
   return createNetServer((socket) => {

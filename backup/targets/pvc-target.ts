@@ -12,7 +12,7 @@ import { describeTarget, type PvcLocation } from '../../core/backup/target-spec.
 import { dial } from '../../platform/stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { FileBackedClusterKeys } from '../../platform/stream/key-file.js';
-import { failureKindForStatus } from './pvc-server.js';
+import { httpStatusToErrorKind } from './pvc-server.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Idle timeout of a request. */
@@ -28,7 +28,7 @@ const initialBackoffMs = 500;
  *
  * @throws {@link TargetError} if no key file is set.
  */
-export function inheritedClusterKeys(environment: NodeJS.ProcessEnv = process.env): ClusterKeys {
+export function loadClusterKeysFromEnv(environment: NodeJS.ProcessEnv = process.env): ClusterKeys {
   const file = environment.KVORUM_CLUSTER_KEY_FILE ?? '';
   if (file !== '') return new FileBackedClusterKeys(file);
   throw new TargetError('refused', 'a backup volume requires the cluster key: set KVORUM_CLUSTER_KEY_FILE');
@@ -115,7 +115,7 @@ export class PvcTarget implements BackupTarget {
       const { statusCode = 0 } = response;
       if (statusCode < 300) return response;
       const reason = await text(response);
-      throw new TargetError(failureKindForStatus(statusCode), `${this.description}: ${reason}`);
+      throw new TargetError(httpStatusToErrorKind(statusCode), `${this.description}: ${reason}`);
     }
     throw this.unreachable(cause);
   }

@@ -13,7 +13,7 @@ export interface StoredFile {
   changedAtMs: number;
 }
 
-export interface BackupKeys {
+export interface BackupEncryptionKeys {
   /** Public keys. Data files are encrypted to all of them, or left unencrypted if there are none. */
   recipients: readonly string[];
   /** Private keys with which this process can decrypt. */
@@ -24,7 +24,7 @@ export interface BackupTarget {
   /** Human-readable location of the target. */
   readonly description: string;
   /** Encryption keys for `data-files.ts`. If absent, nothing is encrypted. */
-  readonly keys?: BackupKeys;
+  readonly keys?: BackupEncryptionKeys;
   /** Writes a file atomically, replacing any with the same name. It is durable when the promise resolves. */
   put(name: string, content: Uint8Array): Promise<void>;
   get(name: string): Promise<Readable>;
@@ -56,7 +56,7 @@ export class TargetError extends Error {
 }
 
 /** Returns whether `error` reports that a file does not exist in the backup target. */
-export function isMissingFile(error: unknown): boolean {
+export function isMissingFileError(error: unknown): boolean {
   return error instanceof TargetError && error.kind === 'missing';
 }
 
@@ -71,7 +71,7 @@ export function sha256Hex(content: Uint8Array): string {
 }
 
 /** Returns the SHA-256 hash of a stored file, streaming its content. */
-export async function storedSha256(target: BackupTarget, name: string): Promise<string> {
+export async function hashStoredFile(target: BackupTarget, name: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of await target.get(name)) hash.update(chunk as Buffer);
   return hash.digest('hex');
@@ -86,12 +86,12 @@ const initialBackoffMs = 500;
  *
  * @returns The SHA-256 hash, in hexadecimal.
  */
-export async function putAndVerify(target: BackupTarget, name: string, content: Uint8Array): Promise<string> {
+export async function uploadAndVerifyFile(target: BackupTarget, name: string, content: Uint8Array): Promise<string> {
   const sha256 = sha256Hex(content);
   for (let attempt = 1; ; attempt += 1) {
     try {
       await target.put(name, content);
-      if ((await storedSha256(target, name)) === sha256) return sha256;
+      if ((await hashStoredFile(target, name)) === sha256) return sha256;
       throw new TargetError(
         'unreachable',
         `${target.description} returned different content for ${name} than was written`,

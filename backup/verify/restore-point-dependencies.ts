@@ -8,8 +8,8 @@ import {
   restorePointFilePrefix,
   manifestFileName,
 } from '../../core/backup/target-layout.js';
-import { isEncrypted } from '../format/data-files.js';
-import { isMissingFile, readEntireFile, type BackupTarget } from '../targets/target.js';
+import { isEncryptedFileName } from '../format/data-files.js';
+import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
  * Returns whether the restore point with the given sequence number exists in the backup target.
@@ -45,11 +45,11 @@ export async function checkBaseBackup(
     const content = await readEntireFile(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
     const { files, recipients } = parseManifest(content.toString());
     // Older manifests do not list their recipients.
-    if (recipients === undefined && files.some(({ name }) => isEncrypted(name))) return 'recipients';
+    if (recipients === undefined && files.some(({ name }) => isEncryptedFileName(name))) return 'recipients';
     const normalized = (keys: readonly string[] = []) => [...new Set(keys)].sort().join();
     return normalized(recipients) === normalized(target.keys?.recipients) ? null : 'recipients';
   } catch (error) {
-    if (error instanceof InvalidMetadataError || isMissingFile(error)) return 'missing';
+    if (error instanceof InvalidMetadataError || isMissingFileError(error)) return 'missing';
     throw error;
   }
 }
@@ -59,7 +59,7 @@ async function isPresent(target: BackupTarget, name: string): Promise<boolean> {
     await readEntireFile(target, name);
     return true;
   } catch (error) {
-    if (isMissingFile(error)) return false;
+    if (isMissingFileError(error)) return false;
     throw error;
   }
 }

@@ -5,10 +5,10 @@
 import {
   listReadableBackups,
   listClusterIds,
-  backupRecoveryPoint,
+  recoveryPointOfBackup,
   type RecoveryTarget,
 } from '../../core/backup/select-recovery-point.js';
-import { totalBackupBytes, missingPartitions } from '../../core/backup/manifest.js';
+import { totalBackupBytes, partitionsMissingFromBackup } from '../../core/backup/manifest.js';
 import {
   formatRecoveryPoint,
   lastRecoveryPointBefore,
@@ -18,7 +18,7 @@ import {
 } from '../../core/backup/recovery-window.js';
 import type { Timeline } from '../../core/backup/timelines.js';
 import { BackupCatalog, BackupSelectionError } from '../read/backup-catalog.js';
-import { isEncrypted } from '../format/data-files.js';
+import { isEncryptedFileName } from '../format/data-files.js';
 import { CorruptBackupError } from '../read/downloaded-files.js';
 import { listRestorePoints, readRestorePointsBackward } from '../read/restore-points.js';
 import { PointInTimeReader } from '../read/point-in-time.js';
@@ -167,7 +167,7 @@ class Verification {
       });
       let limitMs = Infinity;
       for (const backup of backups) {
-        const base = backupRecoveryPoint(backup);
+        const base = recoveryPointOfBackup(backup);
         const point = lastRecoveryPointBefore([backup], ranges, limitMs) ?? base;
         if (backup.manifest.outcome === 'good') limitMs = base.wallMs - 1;
         else
@@ -213,7 +213,7 @@ class Verification {
 }
 
 function toRecoveryWindow({ backup, wallMs }: RecoveryPointRef): RecoveryWindow {
-  return { fromMs: backupRecoveryPoint(backup).wallMs, toMs: wallMs };
+  return { fromMs: recoveryPointOfBackup(backup).wallMs, toMs: wallMs };
 }
 
 /** Reads or hashes all files of one recovery point. @throws CorruptBackupError, TargetError */
@@ -227,7 +227,7 @@ async function verifyBackup(
   const { id, clusterId, outcome, mark, partitions } = manifest;
   const files = await catalog.listDataFiles(point);
   const lacksPrivateKey =
-    (target.keys?.identities ?? []).length === 0 && files.some(({ name }) => isEncrypted(name));
+    (target.keys?.identities ?? []).length === 0 && files.some(({ name }) => isEncryptedFileName(name));
   if (lacksPrivateKey) await catalog.checkFiles(point);
   return {
     id,
@@ -236,7 +236,7 @@ async function verifyBackup(
     at: mark === null ? null : new Date(point.wallMs).toISOString(),
     hasLog: point.restorePoint !== null,
     partitions: partitions.length,
-    missingPartitions: missingPartitions(manifest),
+    missingPartitions: partitionsMissingFromBackup(manifest),
     keys: lacksPrivateKey ? null : await countKeys(target, point, workDirectory),
     bytes: totalBackupBytes(manifest),
   };

@@ -7,7 +7,7 @@ import { hashToken, generateToken } from '../../platform/access/static-token.js'
 import type { CommandOutcome } from '../exit-codes.js';
 import { writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
-import type { ActionFactory } from './definition.js';
+import type { CommandActionFactory } from './definition.js';
 
 /** Prints a new token, and its hash for the access policy file. Does not contact a cluster. */
 async function printNewToken(_action: 'new', options: ConnectionOptions): Promise<CommandOutcome> {
@@ -27,7 +27,7 @@ async function printIdentity(options: ConnectionOptions): Promise<CommandOutcome
 }
 
 /** Registers `whoami` and `token`. */
-export function addAuthCommands(program: Command, action: ActionFactory): void {
+export function addAuthCommands(program: Command, action: CommandActionFactory): void {
   const newHelp = 'print a new token, and its hash for the access policy file';
   program
     .command('whoami')

@@ -13,15 +13,15 @@ import {
 } from '../../platform/configuration/backup-identity-setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
 import { withPrivateDirectory } from '../../platform/private-directory.js';
-import { runCommand } from '../subprocess.js';
-import { findController, isLoopbackUrl, type ControllerOptions } from '../connection/controller-discovery.js';
+import { runSubprocess } from '../subprocess.js';
+import { findController, isLoopbackUrl, type ControllerLookupOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
-import { parseCompatibleJson } from '../connection/legacy-responses.js';
-import { sharedHelp, type ActionFactory } from './definition.js';
+import { parseJsonWithLegacyNames } from '../connection/legacy-responses.js';
+import { sharedHelpTexts, type CommandActionFactory } from './definition.js';
 
-interface BackupCommandOptions extends ControllerOptions {
+interface BackupCommandOptions extends ControllerLookupOptions {
   to?: string;
 }
 
@@ -84,7 +84,7 @@ export async function defaultBackupTarget(controller: string): Promise<string | 
 }
 
 /** Returns the ID of the running cluster, or '' if its controller is unknown or does not respond. */
-export async function runningClusterId(options: ControllerOptions): Promise<string> {
+export async function runningClusterId(options: ControllerLookupOptions): Promise<string> {
   const controller = await findController(options);
   if (controller === null) return '';
   const backups = await requestController<{ clusterId?: string }>(controller + backupsPath).catch(() => null);
@@ -160,7 +160,7 @@ async function requestController<Answer>(url: string, body?: object, credentials
   try {
     const signal = AbortSignal.timeout(requestTimeoutMs);
     response = await fetch(url, { ...post, signal, redirect: 'manual' });
-    parsed = parseCompatibleJson(await response.text());
+    parsed = parseJsonWithLegacyNames(await response.text());
   } catch (cause) {
     const message = `Cannot reach the controller at ${url}; specify its URL with --controller`;
     throw new UnavailableError(message, { code: 'no-response', applied: 'nothing', cause });
@@ -188,7 +188,7 @@ export interface VerifyBackupOptions extends ConnectionOptions {
 }
 
 /** Makes the key file of `--backup-identity` available to the backup library. Rejects a key given inline. */
-export function useDecryptionKey(backupIdentity = ''): void {
+export function configureDecryptionKey(backupIdentity = ''): void {
   const problem = checkNoInlinePrivateKey();
   if (problem !== '') throw new UsageError(problem);
   setDecryptionKeyVariable(backupIdentity);
@@ -199,9 +199,9 @@ export async function verifyBackups(
   options: VerifyBackupOptions,
 ): Promise<CommandOutcome | number> {
   const backupModule = await import('../../backup/index.js');
-  useDecryptionKey(options.backupIdentity);
+  configureDecryptionKey(options.backupIdentity);
   if (options.restore === true && options.all !== true) return runTestRestore(location, options);
-  const target = await backupModule.openTargetAt(location).catch((error: unknown) => {
+  const target = await backupModule.openTargetAtLocation(location).catch((error: unknown) => {
     if (!(error instanceof backupModule.InvalidTargetError)) throw error;
     throw new UsageError(error.message, { cause: error });
   });
@@ -248,16 +248,16 @@ async function runTestRestore(location: string, options: VerifyBackupOptions): P
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name}=${value}`);
   const command = [process.execPath, testProgram, ...selection, ...(output === 'json' ? ['--json'] : [])];
-  return (await runCommand(command, { environment: {} })).code;
+  return (await runSubprocess(command, { environment: {} })).code;
 }
 
 /** Registers `backup`. */
-export function addBackupCommand(program: Command, action: ActionFactory): void {
+export function addBackupCommand(program: Command, action: CommandActionFactory): void {
   program
     .command('backup')
     .description('create a consistent full backup of the cluster')
     .option('--to <DIR>', "directory on the cluster's host (default: the cluster's --backup-target)")
-    .option('--controller <URL>', sharedHelp.controller)
+    .option('--controller <URL>', sharedHelpTexts.controller)
     .action(action('read', backup));
 }
 
@@ -272,7 +272,7 @@ async function printNewKeyPair(options: ConnectionOptions): Promise<CommandOutco
 }
 
 /** Registers `backup-keygen`. */
-export function addBackupKeygenCommand(program: Command, action: ActionFactory): void {
+export function addBackupKeygenCommand(program: Command, action: CommandActionFactory): void {
   program
     .command('backup-keygen')
     .description('generate an age key pair for backup encryption')

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { flagNames } from '../../platform/configuration/setting-name.js';
 import { UsageError } from '../exit-codes.js';
 import { writeData } from '../output.js';
-import type { ActionFactory } from './definition.js';
+import type { CommandActionFactory } from './definition.js';
 
 const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */
@@ -110,7 +110,7 @@ compdef _kvorum kvorum
 }
 
 /** Registers `completion` and the hidden command that serves kubectl's completion requests. */
-export function addCompletionCommands(program: Command, action: ActionFactory): void {
+export function addCompletionCommands(program: Command, action: CommandActionFactory): void {
   const print = async (text: string) => {
     await writeData(text);
     return 'done' as const;

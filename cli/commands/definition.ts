@@ -13,10 +13,10 @@ type CommandHandler = (...parameters: never[]) => Promise<CommandOutcome | numbe
  * Wraps a command's handler in an action callback for the commander library. `access` is `write` for commands
  * that modify data. If such a command fails unexpectedly, its exit code reports that data may have changed.
  */
-export type ActionFactory = (access: 'read' | 'write', handler: CommandHandler) => () => Promise<void>;
+export type CommandActionFactory = (access: 'read' | 'write', handler: CommandHandler) => () => Promise<void>;
 
 /** Help texts of the arguments and options that several commands have. */
-export const sharedHelp = {
+export const sharedHelpTexts = {
   key: 'key, in UTF-8; at most 1,024 bytes',
   prefix: 'key prefix; omit it to select all keys',
   value: 'value, - to read stdin, or @FILE to read a file (default: stdin, if it is redirected)',
@@ -37,7 +37,7 @@ export function parseDuration(text: string): number {
 }
 
 /** Returns an option that takes a duration and has a default, such as `15s`. Its value is in milliseconds. */
-export function durationOption(flags: string, description: string, defaultText: string): Option {
+export function createDurationOption(flags: string, description: string, defaultText: string): Option {
   return new Option(flags, description)
     .argParser(parseDuration)
     .default(parseDuration(defaultText), defaultText);
@@ -56,7 +56,7 @@ export function parseTimestamp(text: string): number {
 }
 
 /** Returns a parser for integers from 0 to `max`. */
-export function integerUpTo(max: number): (text: string) => number {
+export function createIntegerParser(max: number): (text: string) => number {
   return (text) => asArgument(() => parseInteger(text, { min: 0, max }));
 }
 

@@ -8,15 +8,15 @@ import {
   type UndoResult,
 } from '../../client/src/index.js';
 import { isNewerVersion } from '../../client/src/transport/session-versions.js';
-import { archivedVersions, restoreArchivedVersion, type ArchiveOptions } from '../archived-versions.js';
+import { listArchivedVersions, restoreArchivedVersion, type ArchiveLookupOptions } from '../archived-versions.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { runWrite } from './keys.js';
+import { runInterruptibleWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelp, toSeconds, type ActionFactory } from './definition.js';
+import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './definition.js';
 
-interface HistoryCommandOptions extends ArchiveOptions {
+interface HistoryCommandOptions extends ArchiveLookupOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */
   archive?: string;
 }
@@ -43,7 +43,7 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
     oldest = row.version;
     await print(row);
   }
-  const archived = options.archive === undefined ? [] : archivedVersions(options.archive, validKey, options);
+  const archived = options.archive === undefined ? [] : listArchivedVersions(options.archive, validKey, options);
   for await (const row of archived)
     if (oldest === '' || isNewerVersion(oldest, row.version)) await print(row, row.time);
   if (found > 0) return 'done';
@@ -53,7 +53,7 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
 
 async function undo(key: string, options: UndoCommandOptions): Promise<CommandOutcome> {
   const validKey = validateArgumentText(key);
-  const result = await runWrite(() => undoWithArchive(validKey, options));
+  const result = await runInterruptibleWrite(() => undoWithArchive(validKey, options));
   if (options.output === 'json') await writeJson(result);
   else if (result.restored !== undefined) printNotice(`restored version ${result.restored}`);
   else printNotice('deleted the key, which did not exist in the earlier version');
@@ -74,7 +74,7 @@ async function undoWithArchive(key: string, options: UndoCommandOptions): Promis
           '`kvorum history` lists with the same --archive',
       );
     const found = [];
-    for await (const version of archivedVersions(archive, key, options, to)) found.push(version);
+    for await (const version of listArchivedVersions(archive, key, options, to)) found.push(version);
     const [wanted] = found;
     if (wanted === undefined) throw error;
     return restoreArchivedVersion((type) => createClient(options, type), key, wanted, expiry);
@@ -82,19 +82,19 @@ async function undoWithArchive(key: string, options: UndoCommandOptions): Promis
 }
 
 /** Registers `history` and `undo`. */
-export function addHistoryCommands(program: Command, action: ActionFactory): void {
+export function addHistoryCommands(program: Command, action: CommandActionFactory): void {
   const archiveHelp = 'backup target from whose log archive compacted versions are read';
   program
     .command('history')
     .description('list the versions of a key, latest first')
-    .argument('<KEY>', sharedHelp.key)
+    .argument('<KEY>', sharedHelpTexts.key)
     .option('--archive <TARGET>', archiveHelp)
-    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .action(action('read', history));
   program
     .command('undo')
     .description('revert the latest write or deletion of a key')
-    .argument('<KEY>', sharedHelp.key)
+    .argument('<KEY>', sharedHelpTexts.key)
     .option('--to <VERSION>', 'version to restore, as listed by `history` (default: the previous one)')
     .option(
       '--ttl <TIME>',
@@ -103,6 +103,6 @@ export function addHistoryCommands(program: Command, action: ActionFactory): voi
     )
     .addOption(new Option('--owner <KEY>', 'owner key of the restored value').conflicts('ttl'))
     .option('--archive <TARGET>', archiveHelp)
-    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .action(action('write', undo));
 }

@@ -9,7 +9,7 @@ import {
   type ImportResult,
 } from '../../client/src/index.js';
 import type { CommandOutcome } from '../exit-codes.js';
-import { readInput, Spool } from '../input-file.js';
+import { readInput, InputTempFile } from '../input-file.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import {
   bulkRequestTimeoutMs,
@@ -18,7 +18,7 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { isBackupTarget, verifyBackups, type VerifyBackupOptions } from './backup.js';
-import { parseTimestamp, sharedHelp, type ActionFactory } from './definition.js';
+import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './definition.js';
 
 interface ExportCommandOptions extends ConnectionOptions {
   omitExpiring?: true;
@@ -44,7 +44,7 @@ async function runExport(prefix: string, options: ExportCommandOptions): Promise
 /** Validates a file while copying it, and then imports the copy. Nothing of an invalid file is stored. */
 async function runImport(name: string, options: ImportCommandOptions): Promise<CommandOutcome> {
   const { partial } = options;
-  const spool = await Spool.create();
+  const spool = await InputTempFile.create();
   try {
     await verifyExport(spool.record(readInput(name)), { partial });
     const timeoutMs = await bulkRequestTimeoutMs(options);
@@ -111,12 +111,12 @@ function isInvalidExport(error: unknown): error is InvalidRequestError {
 }
 
 /** Registers `export`, `import` and `verify`. */
-export function addImportExportCommands(program: Command, action: ActionFactory): void {
+export function addImportExportCommands(program: Command, action: CommandActionFactory): void {
   const partialHelp = 'accept a file that lacks the final line of an export';
   program
     .command('export')
     .description('write keys, values and expiry times to stdout, one key per line')
-    .argument('[PREFIX]', sharedHelp.prefix, '')
+    .argument('[PREFIX]', sharedHelpTexts.prefix, '')
     .option('--omit-expiring', 'omit keys with a TTL and dependent keys')
     .action(action('read', runExport));
   program
@@ -134,10 +134,10 @@ export function addImportExportCommands(program: Command, action: ActionFactory)
     .option('--partial', partialHelp)
     .optionsGroup('Options for backup targets:')
     .option('--all', 'check every backup and the entire log archive')
-    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
+    .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .option('--backup <NAME>', 'check this backup, such as 2026-12-18T03-17-02Z')
     .option('--at <TIMESTAMP>', 'check the recovery point of this time (default: the latest)', parseTimestamp)
     .option('--restore', 'also run a test restore into a temporary cluster')
-    .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
+    .option('--backup-identity <FILE>', sharedHelpTexts.backupIdentity)
     .action(action('read', verify));
 }

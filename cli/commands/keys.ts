@@ -2,11 +2,11 @@
 import { Option, type Command } from 'commander';
 import { deleteKeys, type Entry } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { withSlowNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
+import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
-import { parseDuration, sharedHelp, type ActionFactory } from './definition.js';
-import { valueFields } from '../../platform/value-fields.js';
+import { parseDuration, sharedHelpTexts, type CommandActionFactory } from './definition.js';
+import { toJsonValueFields } from '../../platform/value-fields.js';
 
 interface PutCommandOptions extends ConnectionOptions {
   ifAbsent?: boolean;
@@ -31,7 +31,7 @@ const mediaType = /^[\x21-\x7e][\x20-\x7e]{0,254}$/;
 async function get(key: string, options: GetCommandOptions): Promise<CommandOutcome> {
   const store = createClient(options);
   const validKey = validateArgumentText(key);
-  const entry = await withSlowNotice(() => store.get(validKey, { version: options.atVersion }));
+  const entry = await withSlowOperationNotice(() => store.get(validKey, { version: options.atVersion }));
   if (entry === undefined) return reportMissingKey(key, options.atVersion);
   if (options.output === 'json') {
     await writeJson(entryToJson(entry));
@@ -55,7 +55,7 @@ async function put(
   const ttl = typeof options.ttl === 'number' ? options.ttl / 1_000 : options.ttl;
   const condition = { ttl, owner: options.owner, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
   const store = createClient(options, type ?? contentType);
-  const result = await runWrite(() => store.put(validKey, bytes, condition));
+  const result = await runInterruptibleWrite(() => store.put(validKey, bytes, condition));
   if (options.output === 'json') await writeJson(result);
   return 'done';
 }
@@ -70,14 +70,14 @@ async function rm(key: string, options: RmCommandOptions): Promise<CommandOutcom
   const validKey = validateArgumentText(key);
   if (options.recursive === true) return rmAll(validKey, options);
   const condition = ifMatch === undefined ? {} : { ifMatch };
-  const result = await runWrite(() => createClient(options).delete(validKey, condition));
+  const result = await runInterruptibleWrite(() => createClient(options).delete(validKey, condition));
   if (result === undefined) return reportMissingKey(key);
   if (options.output === 'json') await writeJson(result);
   return 'done';
 }
 
 async function rmAll(prefix: string, options: ConnectionOptions): Promise<CommandOutcome> {
-  const deleted = await runWrite(() => deleteKeys(createClient(options), { prefix }));
+  const deleted = await runInterruptibleWrite(() => deleteKeys(createClient(options), { prefix }));
   await writeResult(options, { deleted }, `${deleted}\n`);
   return deleted === 0 ? 'no' : 'done';
 }
@@ -93,43 +93,43 @@ function reportMissingKey(key: string, version?: string): CommandOutcome {
  * confused.
  */
 export function entryToJson({ key, value, version }: Entry<Uint8Array>): object {
-  return { key, ...valueFields(value), version };
+  return { key, ...toJsonValueFields(value), version };
 }
 
 /**
  * Runs a write. On Ctrl-C, warns that the outcome is unknown and re-raises SIGINT, so that a calling script
  * stops too.
  */
-export async function runWrite<Result>(write: () => Promise<Result>): Promise<Result> {
+export async function runInterruptibleWrite<Result>(write: () => Promise<Result>): Promise<Result> {
   const interrupted = () => {
     printNotice('interrupted: the write may have been applied, or may be applied later');
     process.kill(process.pid, 'SIGINT');
   };
   process.once('SIGINT', interrupted);
   try {
-    return await withSlowNotice(write);
+    return await withSlowOperationNotice(write);
   } finally {
     process.off('SIGINT', interrupted);
   }
 }
 
 /** Registers `get`, `put` and `rm`. */
-export function addKeyCommands(program: Command, action: ActionFactory): void {
+export function addKeyCommands(program: Command, action: CommandActionFactory): void {
   const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
   const atVersionHelp = 'print the value of this version, as listed by `history` (default: the latest)';
   const ownerHelp = 'delete the key when this owner key expires or is deleted; both need the same {tag}';
   program
     .command('get')
     .description('print the value of a key, byte for byte')
-    .argument('<KEY>', sharedHelp.key)
+    .argument('<KEY>', sharedHelpTexts.key)
     .option('--at-version <VERSION>', atVersionHelp)
     .action(action('read', get));
   program
     .command('put')
     .alias('set')
     .description('set the value of a key')
-    .argument('<KEY>', sharedHelp.key)
-    .argument('[VALUE]', sharedHelp.value)
+    .argument('<KEY>', sharedHelpTexts.key)
+    .argument('[VALUE]', sharedHelpTexts.value)
     .addOption(new Option('--if-absent', 'succeed only if the key does not exist').conflicts('ifMatch'))
     .option('--if-match <VERSION>', ifMatchHelp)
     .option(
@@ -138,13 +138,13 @@ export function addKeyCommands(program: Command, action: ActionFactory): void {
       (text) => (text === 'keep' ? text : parseDuration(text)),
     )
     .addOption(new Option('--owner <KEY>', ownerHelp).conflicts('ttl'))
-    .option('--content-type <TYPE>', sharedHelp.contentType)
+    .option('--content-type <TYPE>', sharedHelpTexts.contentType)
     .action(action('write', put));
   program
     .command('rm')
     .alias('del')
     .description('delete a key, or all keys with a prefix')
-    .argument('<KEY>', sharedHelp.key)
+    .argument('<KEY>', sharedHelpTexts.key)
     .addOption(new Option('--if-match <VERSION>', ifMatchHelp).conflicts('recursive'))
     .option('-r, --recursive', 'delete all keys with the prefix KEY, and print their number')
     .action(action('write', rm));

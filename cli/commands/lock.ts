@@ -2,10 +2,10 @@
 import { hostname } from 'node:os';
 import type { Command } from 'commander';
 import { withLock, type Lock } from '../../client/src/index.js';
-import { runCommand } from '../subprocess.js';
+import { runSubprocess } from '../subprocess.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { durationOption, type ActionFactory } from './definition.js';
+import { createDurationOption, type CommandActionFactory } from './definition.js';
 
 interface LockOptions extends ConnectionOptions {
   /** TTL of the lock, in milliseconds. */
@@ -17,17 +17,17 @@ async function lock(key: string, command: readonly string[], options: LockOption
   const { ttl: ttlMs, timeout: waitMs } = options;
   const settings = { ttl: ttlMs / 1_000, waitMs, holder: `${hostname()} ${process.pid}` };
   const work = ({ signal, token, remainingMs }: Lock) =>
-    runCommand(command, { environment: { KVORUM_LOCK_TOKEN: token }, lease: { signal, remainingMs, ttlMs } });
+    runSubprocess(command, { environment: { KVORUM_LOCK_TOKEN: token }, lease: { signal, remainingMs, ttlMs } });
   return (await withLock(createClient(options), validateArgumentText(key), work, settings)).code;
 }
 
 /** Registers `lock`. */
-export function addLockCommand(program: Command, action: ActionFactory): void {
+export function addLockCommand(program: Command, action: CommandActionFactory): void {
   program
     .command('lock')
     .description('run a command while holding a distributed lock, and exit with its exit code')
     .argument('<KEY>', 'key of the lock; --timeout limits the wait for it')
     .argument('<COMMAND...>', 'command to run, after --; receives a fencing token in KVORUM_LOCK_TOKEN')
-    .addOption(durationOption('--ttl <TIME>', 'time until the lock expires if this host dies', '15s'))
+    .addOption(createDurationOption('--ttl <TIME>', 'time until the lock expires if this host dies', '15s'))
     .action(action('write', lock));
 }

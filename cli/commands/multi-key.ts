@@ -2,14 +2,14 @@
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError, type Command } from 'commander';
-import { requestJson, unwrapCollection } from '../../client/src/transport/json-request.js';
+import { requestJson, asHttpCollection } from '../../client/src/transport/json-request.js';
 import { increment, listKeys } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput } from '../input-file.js';
-import { withSlowNotice, writeJson, writeResult } from '../output.js';
+import { withSlowOperationNotice, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelp, toSeconds, type ActionFactory } from './definition.js';
+import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './definition.js';
 
 interface LsOptions extends ConnectionOptions {
   recursive?: true;
@@ -41,7 +41,7 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
   const { min, max } = options;
   const ttl = toSeconds(options.ttl);
   const validKey = validateArgumentText(key);
-  const value = await withSlowNotice(() => increment(createClient(options), validKey, by, { min, max, ttl }));
+  const value = await withSlowOperationNotice(() => increment(createClient(options), validKey, by, { min, max, ttl }));
   await writeResult(options, { key, value }, `${value}\n`);
   return 'done';
 }
@@ -50,8 +50,8 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
 async function txn(file: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const content = parseJsonObject(await readText(file), file);
   const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
-  const store = unwrapCollection(createClient(options));
-  await writeJson(await withSlowNotice(() => requestJson<object>(store, call)));
+  const store = asHttpCollection(createClient(options));
+  await writeJson(await withSlowOperationNotice(() => requestJson<object>(store, call)));
   return 'done';
 }
 
@@ -72,12 +72,12 @@ function parseJsonObject(source: string, file: string): object {
 }
 
 /** Registers `ls`, `incr` and `txn`. */
-export function addMultiKeyCommands(program: Command, action: ActionFactory): void {
+export function addMultiKeyCommands(program: Command, action: CommandActionFactory): void {
   program
     .command('ls')
     .alias('keys')
     .description('list keys, grouped by "/" like directories')
-    .argument('[PREFIX]', sharedHelp.prefix, '')
+    .argument('[PREFIX]', sharedHelpTexts.prefix, '')
     .option('-r, --recursive', 'list all keys with the prefix, without grouping')
     .option('-l, --long', 'also print versions')
     .option('--reverse', 'list in descending order')

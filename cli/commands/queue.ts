@@ -1,17 +1,17 @@
 /** The queue commands: `enqueue`, `consume`, `dead-letters` and `redrive`. */
 import type { Command } from 'commander';
 import * as client from '../../client/src/index.js';
-import { runCommand } from '../subprocess.js';
+import { runSubprocess } from '../subprocess.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { checkContentType, entryToJson, runWrite } from './keys.js';
+import { checkContentType, entryToJson, runInterruptibleWrite } from './keys.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import {
-  integerUpTo,
+  createIntegerParser,
   parseDuration,
-  sharedHelp,
-  durationOption,
+  sharedHelpTexts,
+  createDurationOption,
   toSeconds,
-  type ActionFactory,
+  type CommandActionFactory,
 } from './definition.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
@@ -34,13 +34,13 @@ interface ConsumeOptions extends ConnectionOptions {
 const queueHelp = 'key prefix of the queue; must contain a {tag}, as in {jobs}/';
 
 /** Registers the queue commands. */
-export function addQueueCommands(program: Command, action: ActionFactory): void {
+export function addQueueCommands(program: Command, action: CommandActionFactory): void {
   program
     .command('enqueue')
     .description('add a job to the end of a queue, and print its key')
     .argument('<QUEUE>', queueHelp)
-    .argument('[VALUE]', sharedHelp.value)
-    .option('--content-type <TYPE>', sharedHelp.contentType)
+    .argument('[VALUE]', sharedHelpTexts.value)
+    .option('--content-type <TYPE>', sharedHelpTexts.contentType)
     .option(
       '--delay <TIME>',
       'time before the job can be claimed, such as 10m (default: none)',
@@ -55,11 +55,11 @@ export function addQueueCommands(program: Command, action: ActionFactory): void 
       '<COMMAND...>',
       'command to run, after --; receives the job on stdin, and KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
     )
-    .addOption(durationOption('--ttl <TIME>', 'time until a job is delivered again if this host dies', '30s'))
+    .addOption(createDurationOption('--ttl <TIME>', 'time until a job is delivered again if this host dies', '30s'))
     .option(
       '--max-attempts <N>',
       'attempts before a job is dead-lettered; 0 for no limit (default: 5)',
-      integerUpTo(999_999),
+      createIntegerParser(999_999),
     )
     .option(
       '--retry-after <TIME>',
@@ -92,7 +92,7 @@ async function enqueue(
   const { bytes, contentType } = await readValue(source);
   const store = createClient(options, options.contentType ?? contentType);
   const delay = toSeconds(options.delay);
-  const result = await runWrite(() => client.enqueue(store, validKey, bytes, { delay }));
+  const result = await runInterruptibleWrite(() => client.enqueue(store, validKey, bytes, { delay }));
   await writeResult(options, result, `${result.key}\n`);
   return 'done';
 }
@@ -122,7 +122,7 @@ async function consume(
     const { key, value, version, attempt, signal, remainingMs } = job;
     const environment = { KVORUM_KEY: key, KVORUM_VERSION: version, KVORUM_ATTEMPT: String(attempt) };
     const lease = { signal, remainingMs, ttlMs: options.ttl };
-    const exit = await runCommand(command, { environment, lease, input: value }).catch((error: unknown) => {
+    const exit = await runSubprocess(command, { environment, lease, input: value }).catch((error: unknown) => {
       if (!(error instanceof UsageError)) throw error;
       fatal = error;
     });

@@ -8,7 +8,7 @@ import type { KeyBatchResult, KeyRestoreTotals } from '../../backup/index.js';
 import { importKeys, KvorumError, UnknownOutcomeError, type ImportResult } from '../../client/src/index.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { formatRestoreSummary } from '../../platform/restore-summary.js';
-import { runningClusterId, defaultBackupTarget, useDecryptionKey } from './backup.js';
+import { runningClusterId, defaultBackupTarget, configureDecryptionKey } from './backup.js';
 import { findController, isLoopbackUrl } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
@@ -18,7 +18,7 @@ import {
   type ConnectionOptions,
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseTimestamp, sharedHelp, type ActionFactory } from './definition.js';
+import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './definition.js';
 
 interface RestoreKeysOptions extends ConnectionOptions {
   from?: string;
@@ -37,7 +37,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
       `specify a key prefix, such as users/ or '' for all keys, or use --data-dir to restore into a new cluster`,
     );
   const backupModule = await import('../../backup/index.js');
-  useDecryptionKey(options.backupIdentity);
+  configureDecryptionKey(options.backupIdentity);
   const from = options.from ?? (await findBackupTarget(options));
   const { at: atMs = null, backup = '', sourceCluster: store = '', onConflict, dryRun, output } = options;
   const destination = createClient(options);
@@ -47,7 +47,7 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
   const task = { ...selection, skipPartitions: 0, verifyFirst: true, workDirectory };
   let written = 0;
   try {
-    const source = await backupModule.KeySource.open(task, () => Date.now());
+    const source = await backupModule.BackupKeyBatchReader.open(task, () => Date.now());
     const { id, clusterId, instantMs, partitions } = source.found;
     const instant = instantMs === null ? null : new Date(instantMs).toISOString();
     const timeoutMs = await bulkRequestTimeoutMs(options);
@@ -139,7 +139,7 @@ To restore a whole backup into a new local cluster:
     --replication-factor <N>    number of replicas per partition (default: one per worker, up to 3)`;
 
 /** Registers `restore`. With `--data-dir`, `main.ts` passes the command to the launcher instead. */
-export function addRestoreCommand(program: Command, action: ActionFactory): void {
+export function addRestoreCommand(program: Command, action: CommandActionFactory): void {
   program
     .command('restore')
     .description('restore keys from a backup; with --data-dir, restore a whole cluster')
@@ -160,8 +160,8 @@ export function addRestoreCommand(program: Command, action: ActionFactory): void
       parseTimestamp,
     )
     .option('--backup <NAME>', 'backup to restore from, such as 2026-12-18T03-17-02Z')
-    .option('--source-cluster <ID>', sharedHelp.sourceCluster)
-    .option('--backup-identity <FILE>', sharedHelp.backupIdentity)
+    .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
+    .option('--backup-identity <FILE>', sharedHelpTexts.backupIdentity)
     .addHelpText('after', fullRestoreHelp)
     .action(action('write', restoreKeys));
 }

@@ -3,14 +3,14 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';
 import { UsageError } from '../exit-codes.js';
-import { runCommand } from '../subprocess.js';
-import type { ActionFactory } from './definition.js';
+import { runSubprocess } from '../subprocess.js';
+import type { CommandActionFactory } from './definition.js';
 
 const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/unquarantine-main.js');
 const misplacedStart = 'start must be the first argument: kvorum start [OPTIONS]';
 
 /** Registers `start` and `unquarantine`. */
-export function addServerCommands(program: Command, action: ActionFactory): void {
+export function addServerCommands(program: Command, action: CommandActionFactory): void {
   // `main.ts` passes `kvorum start` to the launcher. This action runs only if options precede the command.
   program
     .command('start')
@@ -40,5 +40,5 @@ async function unquarantine(
     );
   const command = [process.execPath, unquarantineProgram, directory];
   if (number !== undefined) command.push(number);
-  return (await runCommand(command, { environment: {} })).code;
+  return (await runSubprocess(command, { environment: {} })).code;
 }

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { KvorumError, UnavailableError, UnsupportedError } from '../../client/src/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
-import { defaultControllerUrl, type ControllerOptions } from '../connection/controller-discovery.js';
+import { defaultControllerUrl, type ControllerLookupOptions } from '../connection/controller-discovery.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import {
   diagnoseBackups,
@@ -26,11 +26,11 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { fetchControllerStatus, fetchStatus } from '../connection/status-client.js';
-import { sharedHelp, type ActionFactory } from './definition.js';
+import { sharedHelpTexts, type CommandActionFactory } from './definition.js';
 
 const statusPath = '/v1/status';
 
-async function status(options: ControllerOptions): Promise<CommandOutcome> {
+async function status(options: ControllerLookupOptions): Promise<CommandOutcome> {
   const { view, findings: found, restarts } = await readStatus(options);
   const findings = [...found, ...(restarts === null ? [] : diagnoseBackups(restarts, view))];
   if (options.output === 'json') {
@@ -63,7 +63,7 @@ interface StatusReport {
  * Reads the cluster status from the controller, which reports the most detail. Falls back to a worker if the
  * controller is down or its address is unknown.
  */
-async function readStatus(options: ControllerOptions): Promise<StatusReport> {
+async function readStatus(options: ControllerLookupOptions): Promise<StatusReport> {
   // Reserve half of the timeout for the workers, in case the controller does not respond.
   const timeout = options.timeout / 2;
   const given = options.controller ?? (isDefaultCluster(options) ? defaultControllerUrl : undefined);
@@ -145,7 +145,7 @@ function formatDiagnostics(findings: readonly Diagnostic[]): string {
 }
 
 /** Registers `status` and `explain`. */
-export function addStatusCommands(program: Command, action: ActionFactory): void {
+export function addStatusCommands(program: Command, action: CommandActionFactory): void {
   program
     .command('status')
     .description('show the health of the cluster, and suggest a next step for each problem')
@@ -154,6 +154,6 @@ export function addStatusCommands(program: Command, action: ActionFactory): void
   program
     .command('explain')
     .description('show the partition, replicas and availability of a key')
-    .argument('<KEY>', sharedHelp.key)
+    .argument('<KEY>', sharedHelpTexts.key)
     .action(action('read', explain));
 }

@@ -4,15 +4,15 @@
 import { spawn } from 'node:child_process';
 import type { Command } from 'commander';
 import { AccessError } from '../../client/src/index.js';
-import { findController, type ControllerOptions } from '../connection/controller-discovery.js';
+import { findController, type ControllerLookupOptions } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeResult } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
 import { resolveEndpoints, createFetch, readToken } from '../connection/connection-options.js';
 import { directFetch, fetchStatus } from '../connection/status-client.js';
-import { integerUpTo, sharedHelp, type ActionFactory } from './definition.js';
+import { createIntegerParser, sharedHelpTexts, type CommandActionFactory } from './definition.js';
 
-interface UiOptions extends ControllerOptions {
+interface UiOptions extends ControllerLookupOptions {
   port?: number;
   open: boolean;
 }
@@ -56,12 +56,12 @@ function openBrowser(address: string): void {
 }
 
 /** Registers `ui`. */
-export function addUiCommand(program: Command, action: ActionFactory): void {
+export function addUiCommand(program: Command, action: CommandActionFactory): void {
   program
     .command('ui')
     .description('open the status page and the data browser through a local proxy')
-    .option('--controller <URL>', sharedHelp.controller)
-    .option('--port <N>', 'local port of the proxy (default: a free port)', integerUpTo(65_535))
+    .option('--controller <URL>', sharedHelpTexts.controller)
+    .option('--port <N>', 'local port of the proxy (default: a free port)', createIntegerParser(65_535))
     .option('--no-open', 'print the URL without opening a browser')
     .action(action('read', ui));
 }

@@ -1,14 +1,14 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
 import type { Command } from 'commander';
 import { watch as watchChanges, type Change } from '../../client/src/index.js';
-import { runCommand } from '../subprocess.js';
+import { runSubprocess } from '../subprocess.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import { DirectoryMirror } from '../directory-mirror.js';
 import { entryToJson } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import type { ActionFactory } from './definition.js';
+import type { CommandActionFactory } from './definition.js';
 
 interface WatchCommandOptions extends ConnectionOptions {
   syncDir?: string;
@@ -69,14 +69,14 @@ async function runForChange(command: readonly string[], change: Change<Uint8Arra
   const keyVariables: Record<string, string> =
     'key' in change ? { KVORUM_KEY: change.key, KVORUM_VERSION: change.version } : {};
   const environment = { KVORUM_CHANGE: change.type, ...keyVariables };
-  const { code, receivedSignal } = await runCommand(command, { environment });
+  const { code, receivedSignal } = await runSubprocess(command, { environment });
   // A signal such as Ctrl-C stops the watch as well as the command.
   if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
   if (code !== 0) printNotice(`${command[0]} exited with code ${code}`);
 }
 
 /** Registers `watch`. */
-export function addWatchCommand(program: Command, action: ActionFactory): void {
+export function addWatchCommand(program: Command, action: CommandActionFactory): void {
   program
     .command('watch')
     .description('print changes, sync them to a directory, or run a command for each')

@@ -6,7 +6,7 @@
  * controller of another cluster. The URL is therefore accepted only if that controller's status lists the
  * worker.
  */
-import { getRequest, type AgentFetch } from './http-agent-fetch.js';
+import { uncachedGetInit, type AgentFetch } from './http-agent-fetch.js';
 import type { StatusResponse } from '../diagnostics.js';
 import {
   resolveEndpoints,
@@ -17,7 +17,7 @@ import {
 } from './connection-options.js';
 import { directFetch, fetchControllerStatus } from './status-client.js';
 
-export interface ControllerOptions extends ConnectionOptions {
+export interface ControllerLookupOptions extends ConnectionOptions {
   controller?: string;
 }
 
@@ -26,7 +26,7 @@ export const defaultControllerUrl = 'http://localhost:7400';
 const requestTimeoutMs = 2_000;
 
 /** Returns the controller URL, or null if it cannot be determined. */
-export async function findController(options: ControllerOptions): Promise<string | null> {
+export async function findController(options: ControllerLookupOptions): Promise<string | null> {
   if (options.controller !== undefined) return normalizeUrl(options.controller);
   if (options.kubeCluster !== undefined) return null;
   if (isDefaultCluster(options)) return defaultControllerUrl;
@@ -43,7 +43,7 @@ export async function findController(options: ControllerOptions): Promise<string
  */
 async function fetchReportedController(worker: string, fetch: AgentFetch): Promise<string | null> {
   const signal = AbortSignal.timeout(requestTimeoutMs);
-  const response = await fetch(`${worker}/ui/links.json`, { ...getRequest, signal });
+  const response = await fetch(`${worker}/ui/links.json`, { ...uncachedGetInit, signal });
   const { livePage } = (await response.json()) as { livePage?: unknown };
   if (typeof livePage !== 'string') return null;
   const reported = new URL(livePage);

@@ -7,7 +7,7 @@ import type { Fetch } from '../../client/src/index.js';
 export type AgentFetch = (...call: Parameters<Fetch>) => Promise<Response>;
 
 /** The options of an uncached GET request without headers. Add a `signal` to pass them to an `AgentFetch`. */
-export const getRequest = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
+export const uncachedGetInit = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
 
 const bodilessStatuses = new Set([204, 205, 304]);
 

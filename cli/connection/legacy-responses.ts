@@ -29,7 +29,7 @@ const values = new Map<string, string | null>([
  * Parses a JSON response, and replaces field names and values of release 0.2.0 with the current ones. Only
  * the fields that the CLI uses are translated. Throws `SyntaxError` if `text` is not JSON.
  */
-export function parseCompatibleJson(text: string): unknown {
+export function parseJsonWithLegacyNames(text: string): unknown {
   return JSON.parse(text, (_name, parsed: unknown) => {
     if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return parsed;
     const fields = Object.entries(parsed).map(([former, value]: [string, unknown]) => {

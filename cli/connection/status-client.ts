@@ -6,9 +6,9 @@ import {
   UnsupportedError,
   type KvorumError,
 } from '../../client/src/index.js';
-import { getRequest, type AgentFetch } from './http-agent-fetch.js';
+import { uncachedGetInit, type AgentFetch } from './http-agent-fetch.js';
 import { readToken } from './connection-options.js';
-import { parseCompatibleJson } from './legacy-responses.js';
+import { parseJsonWithLegacyNames } from './legacy-responses.js';
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const maxRequestMs = 3_000;
@@ -60,7 +60,7 @@ async function requestStatus<View>(
   let view: unknown;
   try {
     const signal = AbortSignal.timeout(limitMs);
-    const response = await fetch(url, { ...getRequest, headers, signal });
+    const response = await fetch(url, { ...uncachedGetInit, headers, signal });
     status = response.status;
     view = parseIfJson(await response.text());
   } catch (cause) {
@@ -82,7 +82,7 @@ async function requestStatus<View>(
 
 function parseIfJson(text: string): unknown {
   try {
-    return parseCompatibleJson(text);
+    return parseJsonWithLegacyNames(text);
   } catch (error) {
     if (error instanceof SyntaxError) return null;
     throw error;

@@ -5,12 +5,12 @@
 import { validatePolicyFile } from '../../platform/access/policy-file-watcher.js';
 import {
   accessSettings,
-  originSettings,
+  allowedOriginSettings,
   acceptDataLossSetting,
   readModeSetting,
 } from '../../platform/configuration/shared-settings.js';
 import {
-  backupIdentitySetting,
+  backupDecryptionKeySetting,
   checkNoInlinePrivateKey,
 } from '../../platform/configuration/backup-identity-setting.js';
 import { backupSettings } from '../../platform/configuration/backup-settings.js';
@@ -53,7 +53,7 @@ export const launcherSettings = {
     default: './kvorum-data',
     placeholder: 'DIR',
   }),
-  ...originSettings,
+  ...allowedOriginSettings,
   ...accessSettings,
   ...tlsSettings,
   host: stringSetting({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
@@ -76,7 +76,7 @@ export const launcherSettings = {
   }),
   logLevel: logSettings.logLevel,
   ...backupSettings,
-  ...backupIdentitySetting,
+  ...backupDecryptionKeySetting,
   ...observabilitySettings,
   ...limitSettings,
 };

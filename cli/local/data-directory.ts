@@ -31,7 +31,7 @@ const ringFile = (directory: string) => path.join(directory, 'controller', 'ring
 const otherDirectory = 'choose another directory with --data-dir';
 
 /** The requested topology. `workers` is null if the user did not specify it. */
-export type RequestedCluster = Omit<RequestedTopology, 'workers'> & { workers: number | null };
+export type RequestedClusterTopology = Omit<RequestedTopology, 'workers'> & { workers: number | null };
 
 export class DataDirectory {
   readonly deploymentId: string;
@@ -59,7 +59,7 @@ export class DataDirectory {
    */
   static open(
     directory: string,
-    requested: RequestedCluster,
+    requested: RequestedClusterTopology,
     defaults: { partitions: number; workers: number },
   ): DataDirectory {
     rejectObsoleteDirectory(directory);
@@ -124,7 +124,7 @@ export function isRestoreInProgress(directory: string): boolean {
  * @param requested - A `RestoreSpec` as JSON.
  * @throws StartupError if the directory contains a cluster or a different restore.
  */
-export function checkRestore(directory: string, requested: string): void {
+export function checkRestoreAllowed(directory: string, requested: string): void {
   if (!existsSync(directory)) return;
   const before = readRestoreSource(directory);
   // The same restore may be resumed even if it was interrupted after the ring was created.
@@ -137,7 +137,7 @@ export function checkRestore(directory: string, requested: string): void {
   }
 }
 
-/** Records the restore source. Call it after {@link checkRestore} and before the first start. */
+/** Records the restore source. Call it after {@link checkRestoreAllowed} and before the first start. */
 export function recordRestoreSource(directory: string, requested: string): void {
   replaceFile(restoreFile(directory), `${requested}\n`);
 }

@@ -6,7 +6,7 @@ import { formatTable } from '../output.js';
 import type { ClusterStatus } from './status-client.js';
 import type { ManagedProcess } from './managed-process.js';
 
-export interface Display {
+export interface StatusDisplay {
   /** Shows the processes and the cluster status. `status` is null if the controller does not respond. */
   show(processes: readonly ManagedProcess[], status: ClusterStatus | null): void;
   /** Prints a message that remains visible above the table. */
@@ -15,7 +15,7 @@ export interface Display {
   end(): void;
 }
 
-export function createDisplay(output: NodeJS.WriteStream): Display {
+export function createStatusDisplay(output: NodeJS.WriteStream): StatusDisplay {
   return output.isTTY ? new TableDisplay(output) : new LineDisplay(output);
 }
 
@@ -40,7 +40,7 @@ class PhaseFormatter {
   }
 }
 
-class LineDisplay implements Display {
+class LineDisplay implements StatusDisplay {
   private readonly shown = new Map<string, string>();
   private readonly phase = new PhaseFormatter();
   private shownPhase = '';
@@ -74,7 +74,7 @@ class LineDisplay implements Display {
 
 const clearLine = '\u001b[2K';
 
-class TableDisplay implements Display {
+class TableDisplay implements StatusDisplay {
   private readonly phase = new PhaseFormatter();
   private lines: string[] = [];
   private ended = false;

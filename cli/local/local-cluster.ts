@@ -5,7 +5,7 @@
  */
 import { fetchClusterStatus, type ClusterStatus } from './status-client.js';
 import { ManagedProcess, type ManagedProcessOptions } from './managed-process.js';
-import type { Display } from './display.js';
+import type { StatusDisplay } from './display.js';
 import type { PlannedProcess } from './process-plan.js';
 
 const startingPollMs = 250;
@@ -36,7 +36,7 @@ export class LocalCluster {
   constructor(
     planned: readonly PlannedProcess[],
     options: Pick<ManagedProcessOptions, 'restart' | 'restartDelayMs'>,
-    private readonly display: Display,
+    private readonly display: StatusDisplay,
     private readonly texts: {
       /** Returns the welcome message, which is printed when the cluster first becomes usable. */
       welcome: (processes: readonly ManagedProcess[], status: ClusterStatus) => string;

@@ -6,16 +6,16 @@ import { hostname } from 'node:os';
 import path from 'node:path';
 import { validateLauncherSettings, readLauncherConfiguration, type LauncherSettingValues } from './config.js';
 import { DataDirectory } from './data-directory.js';
-import { createDisplay } from './display.js';
+import { createStatusDisplay } from './display.js';
 import { LocalCluster } from './local-cluster.js';
 import { ensureLocalCertificate } from './local-certificate.js';
 import { checkPortsFree } from './port-check.js';
 import { planProcesses } from './process-plan.js';
-import { formatFullyReplicatedNotice, formatWelcome } from './welcome.js';
+import { formatFullyReplicatedNotice, formatWelcomeMessage } from './welcome.js';
 import { setDecryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
-import { stopOnHangUp } from '../../platform/process-lifecycle.js';
+import { stopOnSighup } from '../../platform/process-lifecycle.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 import { StartupError } from '../../platform/startup-error.js';
 
@@ -43,18 +43,18 @@ const { restart, restartDelayMs } = values;
  */
 const container = process.pid === 1 ? hostname() : '';
 const requirements = { requiresToken: values.accessPolicyFile !== '', ca: certificate?.ca, container };
-const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createDisplay(process.stdout), {
+const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createStatusDisplay(process.stdout), {
   welcome(processes, view) {
     // This start may have completed an interrupted restore.
     data.markRestored();
-    return formatWelcome(processes, view, directory, requirements);
+    return formatWelcomeMessage(processes, view, directory, requirements);
   },
   fullyReplicated: (processes) => formatFullyReplicatedNotice(processes, container),
 });
 // If this process exits in any other way, its children exit too, because their IPC channel closes.
 let stoppingSince: number | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
-stopOnHangUp(() => stop('SIGHUP'));
+stopOnSighup(() => stop('SIGHUP'));
 cluster.start();
 
 function openDataDirectory({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {

@@ -1,7 +1,7 @@
 /** Checks that the cluster's ports are free before any process is started, and finds spare ones. */
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
-import { AddressError, listenOn } from '../../platform/listen.js';
+import { ListenAddressError, listenOnAddress } from '../../platform/listen.js';
 import type { PlannedPort } from './process-plan.js';
 
 /**
@@ -43,14 +43,14 @@ function formatProblems(problems: readonly string[]): string {
   return rest > 0 ? `${named}, and ${rest} more` : named;
 }
 
-async function tryPort(host: string, port: number): Promise<AddressError | null> {
+async function tryPort(host: string, port: number): Promise<ListenAddressError | null> {
   const server = createServer();
   try {
-    await listenOn(server, host, port);
+    await listenOnAddress(server, host, port);
     await new Promise((resolve) => server.close(resolve));
     return null;
   } catch (error) {
-    if (error instanceof AddressError) return error;
+    if (error instanceof ListenAddressError) return error;
     throw error;
   }
 }

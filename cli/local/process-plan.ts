@@ -2,7 +2,7 @@
 import { hostAndPort, httpUrl } from '../../core/address.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import path from 'node:path';
-import { originSettings } from '../../platform/configuration/shared-settings.js';
+import { allowedOriginSettings } from '../../platform/configuration/shared-settings.js';
 import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 import { limitSettings } from '../../platform/configuration/limit-settings.js';
@@ -48,7 +48,7 @@ export function planProcesses(
   const shared = [
     ...['--cluster-id', clusterId, '--deployment-id', data.deploymentId, '--cluster-key-file', data.keyFile],
     ...['--host', host, '--log-level', logLevel],
-    ...sharedArguments(given),
+    ...formatSharedFlags(given),
   ];
   // A wildcard listen address cannot be used as a destination.
   const connectHost = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host;
@@ -120,8 +120,8 @@ function securityArguments(values: LauncherSettingValues, certificate: Certifica
 }
 
 /** Returns the explicitly given settings that all processes share, as command-line options. */
-export function sharedArguments(given: ReadonlyMap<string, string>): string[] {
-  return givenArguments({ ...limitSettings, ...observabilitySettings, ...originSettings }, given);
+export function formatSharedFlags(given: ReadonlyMap<string, string>): string[] {
+  return givenArguments({ ...limitSettings, ...observabilitySettings, ...allowedOriginSettings }, given);
 }
 
 /** Returns command-line options for those of `settings` that were given explicitly. */

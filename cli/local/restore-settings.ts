@@ -1,7 +1,7 @@
 /** The settings of `kvorum restore`. */
 import { parseTarget } from '../../core/backup/target-spec.js';
 import {
-  backupIdentitySetting,
+  backupDecryptionKeySetting,
   checkNoInlinePrivateKey,
 } from '../../platform/configuration/backup-identity-setting.js';
 import { limitSettings, limitsFromSettings } from '../../platform/configuration/limit-settings.js';
@@ -43,7 +43,7 @@ export const restoreSettings = {
     default: 0,
     range: { min: 0, max: 15 },
   }),
-  ...backupIdentitySetting,
+  ...backupDecryptionKeySetting,
   ...limitSettings,
 };
 

@@ -11,13 +11,13 @@ import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
 import { setDecryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { defaultValues } from '../../platform/configuration/setting.js';
-import { failureExitCode, stopOnHangUp } from '../../platform/process-lifecycle.js';
+import { failureExitCode, stopOnSighup } from '../../platform/process-lifecycle.js';
 import { StartupError } from '../../platform/startup-error.js';
 import { launcherSettings } from './config.js';
-import { checkRestore, DataDirectory, isRestoreInProgress, recordRestoreSource } from './data-directory.js';
-import type { Display } from './display.js';
+import { checkRestoreAllowed, DataDirectory, isRestoreInProgress, recordRestoreSource } from './data-directory.js';
+import type { StatusDisplay } from './display.js';
 import { LocalCluster } from './local-cluster.js';
-import { sharedArguments, planProcesses, type PlannedProcess } from './process-plan.js';
+import { formatSharedFlags, planProcesses, type PlannedProcess } from './process-plan.js';
 import { readRestoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
 
@@ -36,7 +36,7 @@ const cluster = new LocalCluster(await planFreePorts(), restartOptions, createPr
 let isStopping = false;
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => void end(interruptedExitCode, interruptedMessage));
-stopOnHangUp(() => void end(interruptedExitCode, ''));
+stopOnSighup(() => void end(interruptedExitCode, ''));
 cluster.start();
 
 async function openDataDirectory(): Promise<DataDirectory> {
@@ -46,7 +46,7 @@ async function openDataDirectory(): Promise<DataDirectory> {
   const instant = at === '' ? {} : { at: Date.parse(at) };
   const spec = formatRestoreSpec({ target: location, store, backup, ...instant });
   try {
-    checkRestore(directory, spec);
+    checkRestoreAllowed(directory, spec);
     // A resumed restore keeps the backup that it selected originally.
     if (!isRestoreInProgress(directory)) await checkBackupExists(spec);
     mkdirSync(directory, { recursive: true });
@@ -85,14 +85,14 @@ async function planFreePorts(): Promise<PlannedProcess[]> {
 }
 
 function formatSuccess(): string {
-  const options = ['--data-dir', values.dataDir, ...sharedArguments(given)].join(' ');
+  const options = ['--data-dir', values.dataDir, ...formatSharedFlags(given)].join(' ');
   return `\nRestored the cluster into ${directory}. To start it, run:\n\n  npm start -- ${options}`;
 }
 
 /**
  * Returns a display that prints each new state, and stops the cluster when the restore completes or fails.
  */
-function createProgressDisplay(): Display {
+function createProgressDisplay(): StatusDisplay {
   const printedStates = new Set<string>();
   let failingSince = Infinity;
   return {

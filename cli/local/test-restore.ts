@@ -18,18 +18,18 @@ import {
   copyRecoveryPoint,
   CorruptBackupError,
   KeyReaderError,
-  KeySource,
+  BackupKeyBatchReader,
   openSerializedTarget,
   openTarget,
   BackupSelectionError,
-  type KeyBatch,
-  type KeyReaderTask,
+  type RestoredRowBatch,
+  type BackupKeyReadRequest,
 } from '../../backup/index.js';
-import { largestValueOptions } from '../../platform/configuration/limit-settings.js';
+import { maxSizeLimitFlags } from '../../platform/configuration/limit-settings.js';
 import { booleanSetting, stringSetting } from '../../platform/configuration/setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
-import { readSettings, stopOnHangUp } from '../../platform/process-lifecycle.js';
+import { readSettings, stopOnSighup } from '../../platform/process-lifecycle.js';
 import { fetchClusterStatus } from './status-client.js';
 import { peerPortOffset } from './config.js';
 import { parseStartupError } from './managed-process.js';
@@ -84,7 +84,7 @@ const scratchDirectory = createPrivateDirectory(values.scratch, 'kvorum-test-', 
 const dataDir = path.join(scratchDirectory, 'store');
 let child: ChildProcess | null = null;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void end(exitCodes.untried));
-stopOnHangUp(() => void end(exitCodes.untried));
+stopOnSighup(() => void end(exitCodes.untried));
 
 let { backup } = values;
 try {
@@ -104,7 +104,7 @@ try {
     skipPartitions: 0,
     workDirectory,
   };
-  const source = await KeySource.open(task, () => Date.now());
+  const source = await BackupKeyBatchReader.open(task, () => Date.now());
   const { found } = source;
   backup = found.id;
   const keys = await tryRestore(location, source);
@@ -127,7 +127,7 @@ function isBackupAtFault(error: unknown): boolean {
  * Copies the selected backup data from a Kubernetes volume to a local directory, and returns that directory.
  * A restore cannot read from such a volume directly.
  */
-async function copyToScratch(point: Pick<KeyReaderTask, 'store' | 'backup' | 'atMs'>): Promise<string> {
+async function copyToScratch(point: Pick<BackupKeyReadRequest, 'store' | 'backup' | 'atMs'>): Promise<string> {
   const { store, backup, atMs } = point;
   const location = path.join(scratchDirectory, 'copied');
   const catalog = await BackupCatalog.open(await openSerializedTarget(values.from));
@@ -140,7 +140,7 @@ async function copyToScratch(point: Pick<KeyReaderTask, 'store' | 'backup' | 'at
  * Restores the backup that `source` has opened into a temporary cluster, and compares the cluster's keys with
  * it. Returns the number of keys that were compared.
  */
-async function tryRestore(from: string, source: KeySource): Promise<number> {
+async function tryRestore(from: string, source: BackupKeyBatchReader): Promise<number> {
   const { directory: backup, hasLog, instantMs } = source.found;
   // Pinned, because a running cluster keeps adding recovery points.
   const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
@@ -153,7 +153,7 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
   );
   const shape = ['--data-dir', dataDir, '--workers', '1', '--port', String(port)];
   // The comparison sends every value, and a backup does not record the limits of its cluster.
-  const started = run('main.js', [...shape, ...largestValueOptions]);
+  const started = run('main.js', [...shape, ...maxSizeLimitFlags]);
   while ((await fetchClusterStatus(`http://${host}:${port}`))?.isAvailable !== true) {
     if (started.hasExited()) throw new RestoreTestError('The restored cluster failed to start.');
     await pause(pollMs);
@@ -169,7 +169,7 @@ async function tryRestore(from: string, source: KeySource): Promise<number> {
  * Compares rows with the restored cluster and returns the number compared. Skips keys with a TTL or an owner,
  * which may have expired.
  */
-async function compare(url: string, { rows }: KeyBatch): Promise<number> {
+async function compare(url: string, { rows }: RestoredRowBatch): Promise<number> {
   const permanent = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
   if (permanent.length === 0) return 0;
   const body = permanent.map((row) => `${JSON.stringify(row)}\n`).join('');

@@ -6,11 +6,11 @@ import { safeReplicationFactor } from '../../core/ring/replication-factor.js';
 import type { ClusterStatus } from './status-client.js';
 import type { ManagedProcess } from './managed-process.js';
 
-export type WelcomeInput = Pick<ManagedProcess, 'pid'> & {
+export type WelcomeMessageInput = Pick<ManagedProcess, 'pid'> & {
   plan: Pick<ManagedProcess['plan'], 'role' | 'url'>;
 };
 
-export interface ClientRequirements {
+export interface ClientConnectionRequirements {
   /** Whether requests require a token. */
   requiresToken?: boolean;
   /** Path of the certificate of a private CA that clients must trust. */
@@ -19,11 +19,11 @@ export interface ClientRequirements {
   container?: string;
 }
 
-export function formatWelcome(
-  processes: readonly WelcomeInput[],
+export function formatWelcomeMessage(
+  processes: readonly WelcomeMessageInput[],
   status: Pick<ClusterStatus, 'message' | 'waitingFor' | 'isFullyReplicated'>,
   directory: string,
-  { requiresToken = false, ca, container = '' }: ClientRequirements = {},
+  { requiresToken = false, ca, container = '' }: ClientConnectionRequirements = {},
 ): string {
   const workers = workersOf(processes);
   const urlOf = (index: number) => workers[index % workers.length]?.plan.url ?? '';
@@ -66,17 +66,17 @@ function formatReplicationWarning(
 }
 
 /** Returns the message printed when the cluster reaches three replicas after the welcome message. */
-export function formatFullyReplicatedNotice(processes: readonly WelcomeInput[], container = ''): string {
+export function formatFullyReplicatedNotice(processes: readonly WelcomeMessageInput[], container = ''): string {
   return `
 All keys now have at least three replicas. ${formatKillHint(workersOf(processes), container)}
 `;
 }
 
-function workersOf(processes: readonly WelcomeInput[]): WelcomeInput[] {
+function workersOf(processes: readonly WelcomeMessageInput[]): WelcomeMessageInput[] {
   return processes.filter(({ plan }) => plan.role === 'worker');
 }
 
-function formatKillHint([worker]: readonly WelcomeInput[], container: string): string {
+function formatKillHint([worker]: readonly WelcomeMessageInput[], container: string): string {
   const kill = `kill -9 ${worker?.pid ?? 'PID'}`;
   // PIDs inside a container differ from those on the host.
   const command = container === '' ? kill : `docker exec ${container} sh -c '${kill}'`;

@@ -13,9 +13,9 @@ import type {
 import { ConflictError, InvalidValueError, KvorumError, invalidRequestError } from './errors.js';
 import { rejectLegacyOptions } from './operations/legacy-names.js';
 import type { ParsedResponse } from './transport/response.js';
-import { isNewerVersion, SessionVersions } from './transport/session-versions.js';
+import { isNewerVersion, SessionVersionTracker } from './transport/session-versions.js';
 import { sleep } from './transport/timeout.js';
-import { createCountdown, type Call, type Transport } from './transport/transport.js';
+import { createTimeoutCountdown, type TransportCall, type Transport } from './transport/transport.js';
 
 const conflictPauseMs = 20;
 
@@ -24,7 +24,7 @@ export class HttpCollection<Value> implements Collection<Value> {
     readonly transport: Transport,
     readonly prefix: string,
     readonly codec: Codec<Value>,
-    readonly sessionVersions?: SessionVersions,
+    readonly sessionVersions?: SessionVersionTracker,
   ) {}
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
@@ -64,7 +64,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   ): Promise<Entry<Value> | undefined> {
     rejectLegacyOptions(options);
     const { signal, timeoutMs = this.transport.options.timeoutMs, ttl, owner } = options;
-    const remainingMs = createCountdown(timeoutMs, false);
+    const remainingMs = createTimeoutCountdown(timeoutMs, false);
     for (;;) {
       const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
       const found = await this.get(key, { ...callOptions(), consistency: 'linearizable' });
@@ -95,14 +95,14 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   session(): Collection<Value> {
-    return new HttpCollection(this.transport, this.prefix, this.codec, new SessionVersions());
+    return new HttpCollection(this.transport, this.prefix, this.codec, new SessionVersionTracker());
   }
 
   /**
    * Sends a single-key request and records its version in the session. After a failed write, the session
    * reads the key from the primary, because the write may have been applied.
    */
-  async send(call: Call): Promise<ParsedResponse> {
+  async send(call: TransportCall): Promise<ParsedResponse> {
     // Strip the query parameters that follow the key.
     const key = call.target.replace(/&.*/, '');
     const startedAt = this.sessionVersions?.clock ?? 0;
@@ -131,7 +131,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   /** Returns the request for a put or delete, without its body. */
-  buildWriteCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): Call {
+  buildWriteCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): TransportCall {
     const { ifAbsent, ifMatch, ttl, owner, ...callOptions } = options;
     validateWriteOptions(options);
     const headers: Record<string, string> = {};

@@ -2,7 +2,7 @@
  * Permission checks. Access rules only allow, and they are additive. For each verb, they are merged into a
  * sorted list of disjoint, non-adjacent key ranges, so a range is allowed exactly if one of them contains it.
  */
-import { positionAfterKey, type KeyRange } from '../protocol/model/key-range.js';
+import { rangeBoundAfterKey, type KeyRange } from '../protocol/model/key-range.js';
 
 export const accessVerbs = ['read', 'write', 'delete', 'view'] as const;
 /**
@@ -86,8 +86,8 @@ function mergeRanges(ranges: readonly KeyRange[]): KeyRange[] {
 }
 
 /** Returns the range that contains exactly one key. */
-export function rangeOfKey(key: Uint8Array): KeyRange {
-  return { start: key, end: positionAfterKey(key) };
+export function singleKeyRange(key: Uint8Array): KeyRange {
+  return { start: key, end: rangeBoundAfterKey(key) };
 }
 
 /** Compares byte arrays lexicographically, which is the order of keys. */

@@ -10,7 +10,7 @@
 import { isRuleEnabled } from '../safety-rules.js';
 import type { ArchivedLogFile, ArchivedPosition } from './restore-point.js';
 import type { LogArchiveReportOf, LatestRestorePoint } from './log-archive-message.js';
-import type { ConsistentCut, CutPosition } from './consistent-cut.js';
+import type { ConsistentCut, ConsistentCutPosition } from './consistent-cut.js';
 
 interface PartitionState {
   sinceSeq: number;
@@ -121,7 +121,7 @@ export class ArchivedPositionTracker {
     return isComplete ? 'reached' : 'waiting';
   }
 
-  isBehind({ partition, seq }: Pick<CutPosition, 'partition' | 'seq'>): boolean {
+  isBehind({ partition, seq }: Pick<ConsistentCutPosition, 'partition' | 'seq'>): boolean {
     return (this.partitionStates[partition]?.throughSeq ?? -1) < seq;
   }
 

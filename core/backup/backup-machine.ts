@@ -10,10 +10,10 @@
  * scratch.
  */
 import type { WorkerId } from '../ring/ring-record.js';
-import { highestRingCounter } from '../ring/epoch-bounds.js';
+import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import {
-  sanitizeReason,
+  sanitizeFailureReason,
   type BackupCommand,
   type BackupReport,
   type BackupReportOf,
@@ -21,13 +21,13 @@ import {
 import {
   totalBackupBytes,
   encodeManifest,
-  manifestFormat,
+  manifestFormatVersion,
   type BackupFile,
   type Manifest,
 } from './manifest.js';
-import type { ConsistentCut, CutPosition } from './consistent-cut.js';
+import type { ConsistentCut, ConsistentCutPosition } from './consistent-cut.js';
 import type { ConsistentCutOutcome } from './consistent-cut-coordinator.js';
-import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
+import { listBackupSourceWorkers, assignBackupSources, type BackupSourceSelectionInput } from './source-selection.js';
 
 /**
  * Takes a consistent cut: one log position per partition, all from the same moment. Call `begin` to start or
@@ -91,7 +91,7 @@ interface PartitionState {
   /** Monotonic time of the first failure, or null if there was none. */
   failingSince: number | null;
   files: BackupFile[];
-  position: CutPosition | null;
+  position: ConsistentCutPosition | null;
   /**
    * True if the worker finished backing up the partition and then stopped following its log. If the backup's
    * end position (the consistent cut) moves later, the partition must be read again.
@@ -121,7 +121,7 @@ const maxBackoffMs = 60_000;
 const finishTimeoutMs = 600_000;
 
 /** Coordinates one full backup from the first assignment to the manifest. */
-export class BackupMachine {
+export class BackupStateMachine {
   private readonly partitionStates: PartitionState[];
   private phase: BackupPhase = 'Running';
   private reason = '';
@@ -179,14 +179,14 @@ export class BackupMachine {
    *
    * @param cluster - The cluster state, or null if the controller has no usable ring.
    */
-  tick(now: number, wallMs: number, cluster: SourceSelectionInput | null): AddressedBackupCommand[] {
+  tick(now: number, wallMs: number, cluster: BackupSourceSelectionInput | null): AddressedBackupCommand[] {
     if (this.isFinished) return [];
     if (now >= this.options.deadline) this.end('Failed', this.timeoutReason(), wallMs);
     else if (cluster !== null) this.advance(now, wallMs, cluster);
     return this.commands.splice(0);
   }
 
-  private advance(now: number, wallMs: number, cluster: SourceSelectionInput): void {
+  private advance(now: number, wallMs: number, cluster: BackupSourceSelectionInput): void {
     this.assign(now, cluster);
     if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
     if (!this.has('archived') && !this.has('finished'))
@@ -208,12 +208,12 @@ export class BackupMachine {
     return this.partitionStates.filter((part) => part.state === state).length;
   }
 
-  private assign(now: number, cluster: SourceSelectionInput): void {
+  private assign(now: number, cluster: BackupSourceSelectionInput): void {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
     this.partitionStates.forEach((part, partition) => {
       if (part.state !== 'waiting' || now < part.waitingSince) return;
       const isUrgent = now - part.waitingSince >= primaryWaitMs;
-      const groups = listSourceCandidates(cluster, partition, isUrgent);
+      const groups = listBackupSourceWorkers(cluster, partition, isUrgent);
       const fresh = groups.map((group) => group.filter((worker) => !part.failed.has(worker)));
       const found = fresh.some((group) => group.length > 0) ? fresh : groups;
       if (found.some((group) => group.length > 0)) candidates.set(partition, found);
@@ -278,7 +278,7 @@ export class BackupMachine {
       this.lost(partition, worker, now, `${worker} did not catch up to the recovery point.`);
   }
 
-  private publish(wallMs: number, cluster: SourceSelectionInput): void {
+  private publish(wallMs: number, cluster: BackupSourceSelectionInput): void {
     const { run, target, directory, id } = this.options;
     const publisher = [...this.involved].find((worker) => cluster.workers.get(worker)?.connected === true);
     if (publisher === undefined) return;
@@ -289,21 +289,21 @@ export class BackupMachine {
     this.send(publisher, { type: 'publish', run, target, directory, id, manifest });
   }
 
-  private buildManifest(wallMs: number, { record }: SourceSelectionInput): Manifest {
+  private buildManifest(wallMs: number, { record }: BackupSourceSelectionInput): Manifest {
     const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
     const cutPositions = new Map(this.cut?.positions.map((position) => [position.partition, position]));
     const positions = this.partitionStates.flatMap(({ position }, partition) =>
       position === null ? [] : [cutPositions.get(partition) ?? position],
     );
     return {
-      format: manifestFormat,
+      format: manifestFormatVersion,
       ...{ release, clusterId, life, id, ...encryption },
       outcome: this.noCutReason === '' ? 'good' : 'partial',
       reason: this.noCutReason,
       ...{ begunAtMs, endedAtMs: wallMs, keepUntilMs },
       dataFormat: record.formatVersion,
       partitionCount: record.partitionCount,
-      highestEpoch: highestRingCounter(record),
+      highestEpoch: highestRingVersionOrEpoch(record),
       mark: this.cut === null ? null : { wallMs: this.cut.wallMs },
       partitions: positions,
       files: this.files(),
@@ -390,7 +390,7 @@ export class BackupMachine {
     part.failed.add(worker);
     part.failures += 1;
     part.failingSince ??= now;
-    this.reason = sanitizeReason(reason);
+    this.reason = sanitizeFailureReason(reason);
     this.scheduleRetry(part, now);
     this.discardCut(now);
   }

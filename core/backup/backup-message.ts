@@ -5,24 +5,24 @@
  * connection closes, the worker discards its session state and the controller reassigns its partitions to
  * other workers.
  */
-import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/wire/message-fields.js';
+import { identifierCodec, messageBytesMax, partitionNumberCodec } from '../protocol/wire/message-fields.js';
 import {
   ascii,
   bytes,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   taggedUnion,
   timeCodec,
   u32,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../protocol/wire/wire.js';
 
 const partitionsMax = 65_536;
 const filesMax = 1_000_000;
-const partitions = list(partitionCodec, partitionsMax);
+const partitions = list(partitionNumberCodec, partitionsMax);
 /** The fields that locate the files of a backup or log archive session. */
 export const targetLocationFields = {
   /** ID of the backup or log archiving session. A new controller starts a new session. */
@@ -39,10 +39,10 @@ const file = struct({
   name: ascii(255),
   kind: stringEnum(['partition', 'tail']),
   partitions,
-  bytes: positionCodec,
+  bytes: safeIntegerCodec,
   sha256: ascii(64),
-  rows: positionCodec,
-  seq: positionCodec,
+  rows: safeIntegerCodec,
+  seq: safeIntegerCodec,
 });
 
 /** Command to back up the listed partitions: their current rows, and every log entry committed afterwards. */
@@ -54,7 +54,7 @@ const archive = struct({ ...targetLocationFields, id, partitions });
 const finish = struct({
   run: identifierCodec,
   round: u32,
-  items: list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax),
+  items: list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec }), partitionsMax),
 });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
 const publish = struct({ ...targetLocationFields, id, manifest: bytes(messageBytesMax) });
@@ -90,11 +90,11 @@ const prune = struct({
 });
 
 export const backupCommandCodec = taggedUnion({ archive, finish, publish, end, survey, prune });
-export type BackupCommand = Decoded<typeof backupCommandCodec>;
+export type BackupCommand = CodecValue<typeof backupCommandCodec>;
 export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCommand, { type: T }>;
 
 /** Reports that all rows of a partition are written, and lists the files that contain them. */
-const archived = struct({ run: identifierCodec, partition: partitionCodec, files: list(file, filesMax) });
+const archived = struct({ run: identifierCodec, partition: partitionNumberCodec, files: list(file, filesMax) });
 /** Reports that these partitions failed and must be read again, by this worker or another. */
 const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 /**
@@ -104,7 +104,7 @@ const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 const finished = struct({
   run: identifierCodec,
   round: u32,
-  items: list(struct({ partition: partitionCodec, epoch: positionCodec, seq: positionCodec }), partitionsMax),
+  items: list(struct({ partition: partitionNumberCodec, epoch: safeIntegerCodec, seq: safeIntegerCodec }), partitionsMax),
   files: list(file, filesMax),
 });
 /** Response to `publish`. `reason` explains why the manifest was not written, and is '' on success. */
@@ -123,7 +123,7 @@ const surveyed = struct({
       endedAtMs: timeCodec,
       keepUntilMs: timeCodec,
       markMs: optional(timeCodec),
-      bytes: positionCodec,
+      bytes: safeIntegerCodec,
     }),
     10_000,
   ),
@@ -132,13 +132,13 @@ const surveyed = struct({
 });
 
 export const backupReportCodec = taggedUnion({ archived, lost, finished, published, surveyed });
-export type BackupReport = Decoded<typeof backupReportCodec>;
+export type BackupReport = CodecValue<typeof backupReportCodec>;
 export type BackupReportOf<T extends BackupReport['type']> = Extract<BackupReport, { type: T }>;
 export type BackupSummary = BackupReportOf<'surveyed'>['backups'][number];
 
 const reasonMax = 512;
 
 /** Makes `reason` fit into a report: replaces all but printable ASCII with `?` and truncates it. */
-export function sanitizeReason(reason: string): string {
+export function sanitizeFailureReason(reason: string): string {
   return reason.replace(/[^ -~]/g, '?').slice(0, reasonMax);
 }

@@ -20,7 +20,7 @@ import {
   writePauseMs,
   cutConfirmTimeoutMs,
   type ConsistentCut,
-  type CutPosition,
+  type ConsistentCutPosition,
 } from './consistent-cut.js';
 import type { ConsistentCutReport } from './consistent-cut-message.js';
 
@@ -42,7 +42,7 @@ interface Attempt {
   /** Primaries that have not yet responded to the latest request. */
   pending: Set<WorkerId>;
   /** Positions from each primary's first response. */
-  positions: Map<WorkerId, readonly CutPosition[]>;
+  positions: Map<WorkerId, readonly ConsistentCutPosition[]>;
   partitionCount: number;
   /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
   resumed: { at: number; wallMs: number } | null;
@@ -111,7 +111,7 @@ export class ConsistentCutCoordinator {
     const { requestId } = this;
     const { partitionCount } = record;
     const pending = new Set(primaries);
-    const positions = new Map<WorkerId, CutPosition[]>();
+    const positions = new Map<WorkerId, ConsistentCutPosition[]>();
     this.attempt = {
       requestId,
       startedAt: now,
@@ -186,7 +186,7 @@ function firstPending({ pending }: Attempt): string {
   return [...pending][0] ?? 'a worker';
 }
 
-function samePositions(one: readonly CutPosition[], other: readonly CutPosition[]): boolean {
+function samePositions(one: readonly ConsistentCutPosition[], other: readonly ConsistentCutPosition[]): boolean {
   if (one.length !== other.length) return false;
   return one.every(({ partition, epoch, seq }, at) => {
     const same = other[at];

@@ -4,20 +4,20 @@
  * `hold` pauses the sequencing of new writes and requests the positions of all partitions that the worker
  * leads. `resume` resumes writes and requests confirmation of those positions.
  */
-import { ascii, list, positionCodec, struct, u16, stringEnum, type Decoded } from '../protocol/wire/wire.js';
+import { ascii, list, safeIntegerCodec, struct, u16, stringEnum, type CodecValue } from '../protocol/wire/wire.js';
 
 const partitionsMax = 65_536;
 
-export const cutRequestCodec = struct({ requestId: positionCodec, step: stringEnum(['hold', 'resume']) });
+export const consistentCutRequestCodec = struct({ requestId: safeIntegerCodec, step: stringEnum(['hold', 'resume']) });
 
 /**
  * Codec for a request that makes a worker pause writes for up to `holdMs` milliseconds, instead of the
  * default duration. Only workers that advertise the `rpo` capability understand it.
  */
-export const extendedPauseRequestCodec = struct({ requestId: positionCodec, holdMs: u16 });
+export const longWritePauseRequestCodec = struct({ requestId: safeIntegerCodec, holdMs: u16 });
 
-export const cutReportCodec = struct({
-  requestId: positionCodec,
+export const consistentCutReportCodec = struct({
+  requestId: safeIntegerCodec,
   step: stringEnum(['held', 'confirmed']),
   /** Reason why the cut failed, or '' on success. */
   refused: ascii(128),
@@ -25,8 +25,8 @@ export const cutReportCodec = struct({
    * Log positions of the partitions that the worker leads. The responses to the pause request and to the
    * resume request must contain the same positions.
    */
-  positions: list(struct({ partition: u16, epoch: positionCodec, seq: positionCodec }), partitionsMax),
+  positions: list(struct({ partition: u16, epoch: safeIntegerCodec, seq: safeIntegerCodec }), partitionsMax),
 });
 
-export type ConsistentCutRequest = Decoded<typeof cutRequestCodec>;
-export type ConsistentCutReport = Decoded<typeof cutReportCodec>;
+export type ConsistentCutRequest = CodecValue<typeof consistentCutRequestCodec>;
+export type ConsistentCutReport = CodecValue<typeof consistentCutReportCodec>;

@@ -6,7 +6,7 @@
  * cluster really had.
  */
 
-export interface CutPosition {
+export interface ConsistentCutPosition {
   partition: number;
   /** Replication epoch in which the log entry at position `seq` was committed. */
   epoch: number;
@@ -19,7 +19,7 @@ export interface ConsistentCut {
    */
   wallMs: number;
   /** Positions of all partitions, sorted by partition. */
-  positions: CutPosition[];
+  positions: ConsistentCutPosition[];
 }
 
 /**

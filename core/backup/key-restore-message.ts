@@ -9,18 +9,18 @@ import {
   boolean,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   taggedUnion,
   timeCodec,
   u32,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../protocol/wire/wire.js';
 
 /** Maximum number of sample keys in each list of a report. */
-export const maxSampleKeys = 10;
-const names = list(keyCodec, maxSampleKeys);
+export const maxReportedSampleKeys = 10;
+const names = list(keyCodec, maxReportedSampleKeys);
 
 const work = struct({
   /** ID of this execution of the key restore. A restore that is resumed gets a new ID. */
@@ -39,7 +39,7 @@ const work = struct({
 });
 
 export const keyRestoreCommandCodec = taggedUnion({ work, end: struct({ run: identifierCodec }) });
-export type KeyRestoreCommand = Decoded<typeof keyRestoreCommandCodec>;
+export type KeyRestoreCommand = CodecValue<typeof keyRestoreCommandCodec>;
 export type KeyRestoreTask = Extract<KeyRestoreCommand, { type: 'work' }>;
 
 /** Progress report, sent every second and when the restore completes. */
@@ -59,12 +59,12 @@ export const keyRestoreReportCodec = struct({
    * skipped because they have expired. See `node/service/import/row-writer.ts` for the other fields.
    */
   counts: struct({
-    created: positionCodec,
-    replaced: positionCodec,
-    equal: positionCodec,
-    kept: positionCodec,
-    ownerless: positionCodec,
-    ended: positionCodec,
+    created: safeIntegerCodec,
+    replaced: safeIntegerCodec,
+    equal: safeIntegerCodec,
+    kept: safeIntegerCodec,
+    ownerless: safeIntegerCodec,
+    ended: safeIntegerCodec,
   }),
   /**
    * Example keys. `changed` lists keys that the restore created or overwrote. `kept` lists keys whose value
@@ -73,7 +73,7 @@ export const keyRestoreReportCodec = struct({
   changed: names,
   kept: names,
 });
-export type KeyRestoreReport = Decoded<typeof keyRestoreReportCodec>;
+export type KeyRestoreReport = CodecValue<typeof keyRestoreReportCodec>;
 export type KeyRestoreCounts = KeyRestoreReport['counts'];
 
 export const emptyKeyRestoreCounts: KeyRestoreCounts = {

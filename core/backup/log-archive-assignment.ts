@@ -1,6 +1,6 @@
 /** Tracks which worker archives the log of each partition, and reassigns partitions when a worker fails. */
 import type { WorkerId } from '../ring/ring-record.js';
-import { listSourceCandidates, assignBackupSources, type SourceSelectionInput } from './source-selection.js';
+import { listBackupSourceWorkers, assignBackupSources, type BackupSourceSelectionInput } from './source-selection.js';
 
 interface PartitionState {
   worker: WorkerId | null;
@@ -39,14 +39,14 @@ export class LogArchiveAssignment {
   }
 
   /** Assigns the partitions that have no worker, and returns the new assignments. */
-  assign(now: number, cluster: SourceSelectionInput): [WorkerId, AssignedPartition[]][] {
+  assign(now: number, cluster: BackupSourceSelectionInput): [WorkerId, AssignedPartition[]][] {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
     const load = new Map<WorkerId, number>();
     const exhausted = new Set<number>();
     this.partitionStates.forEach(({ worker, failed, retryAt }, partition) => {
       if (worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
       if (worker !== null || now < retryAt) return;
-      const groups = listSourceCandidates(cluster, partition, false);
+      const groups = listBackupSourceWorkers(cluster, partition, false);
       const others = groups.map((group) => group.filter((id) => !failed.has(id)));
       if (!others.some((group) => group.length > 0)) exhausted.add(partition);
       const found = exhausted.has(partition) ? groups : others;
@@ -82,9 +82,9 @@ export class LogArchiveAssignment {
    * Unassigns a partition from its archiving worker if that worker's replica is lagging and an in-sync
    * replica is available.
    */
-  releaseIfLagging(partition: number, now: number, cluster: SourceSelectionInput): void {
+  releaseIfLagging(partition: number, now: number, cluster: BackupSourceSelectionInput): void {
     const worker = this.workerOf(partition);
-    const inSync = listSourceCandidates(cluster, partition, false).flat();
+    const inSync = listBackupSourceWorkers(cluster, partition, false).flat();
     if (worker !== null && inSync.length > 0 && !inSync.includes(worker))
       this.release(partition, worker, now);
   }

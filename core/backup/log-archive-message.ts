@@ -4,19 +4,19 @@
  * When the controller's connection closes, a worker keeps archiving for a while, and the next controller
  * collects the results with `gather`.
  */
-import { identifierCodec, messageBytesMax, partitionCodec } from '../protocol/wire/message-fields.js';
+import { identifierCodec, messageBytesMax, partitionNumberCodec } from '../protocol/wire/message-fields.js';
 import {
   ascii,
   boolean,
   bytes,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   taggedUnion,
   timeCodec,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../protocol/wire/wire.js';
 import { targetLocationFields } from './backup-message.js';
 
@@ -28,10 +28,10 @@ const location = {
    * Identifies the cluster's current history. It changes whenever an administrator confirms a data loss, so
    * that log entries from before and after the loss are not mixed.
    */
-  branch: positionCodec,
+  branch: safeIntegerCodec,
 };
-const partitions = list(partitionCodec, partitionsMax);
-const positions = list(struct({ partition: partitionCodec, seq: positionCodec }), partitionsMax);
+const partitions = list(partitionNumberCodec, partitionsMax);
+const positions = list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec }), partitionsMax);
 
 /**
  * Command with which a new controller takes over log archiving. The worker stores the entries that it
@@ -46,7 +46,7 @@ const gather = struct(location);
  */
 const follow = struct({
   ...location,
-  items: list(struct({ partition: partitionCodec, seq: positionCodec, takesGap: boolean }), partitionsMax),
+  items: list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec, takesGap: boolean }), partitionsMax),
 });
 /**
  * Command to close and store the log file being written, as soon as it contains each listed partition up to
@@ -54,7 +54,7 @@ const follow = struct({
  */
 const seal = struct({ run: identifierCodec, items: positions });
 /** Fields of the commands that write a restore point. `content` is a `RestorePoint` as ASCII JSON. */
-const markFields = { ...location, number: positionCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
+const markFields = { ...location, number: safeIntegerCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
 const mark = struct(markFields);
 /**
  * Command to write a restore point after checking that the files on which it depends still exist. Workers
@@ -81,7 +81,7 @@ export const logArchiveCommandCodec = taggedUnion({
   gather,
   checkedMark,
 });
-export type LogArchiveCommand = Decoded<typeof logArchiveCommandCodec>;
+export type LogArchiveCommand = CodecValue<typeof logArchiveCommandCodec>;
 export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
   LogArchiveCommand,
   { type: T }
@@ -103,34 +103,34 @@ const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 const stored = struct({
   run: identifierCodec,
   name: ascii(255),
-  bytes: positionCodec,
+  bytes: safeIntegerCodec,
   sha256: ascii(64),
-  rows: positionCodec,
+  rows: safeIntegerCodec,
   /** For each range, the file contains all committed entries in (`afterSeq`, `throughSeq`]. */
   ranges: list(
-    struct({ partition: partitionCodec, afterSeq: positionCodec, throughSeq: positionCodec }),
+    struct({ partition: partitionNumberCodec, afterSeq: safeIntegerCodec, throughSeq: safeIntegerCodec }),
     rangesMax,
   ),
 });
 /** Reports that files cannot be stored at the moment. The worker keeps retrying. */
 const delayed = struct({ run: identifierCodec, reason: ascii(512) });
 /** Response to a command to write a restore point. `reason` is the error message, or '' on success. */
-const marked = struct({ run: identifierCodec, number: positionCodec, reason: ascii(512) });
+const marked = struct({ run: identifierCodec, number: safeIntegerCodec, reason: ascii(512) });
 /** Response to `findLatest`. `reason` explains a failure, and is '' on success. */
 const latest = struct({
   run: identifierCodec,
   reason: ascii(512),
   /** Highest restore point number in the target, or 0 if there is none. */
-  number: positionCodec,
+  number: safeIntegerCodec,
   /** Summary of the latest restore point in the backup target, or null if there is no readable one. */
   newest: optional(
     struct({
-      first: positionCodec,
+      first: safeIntegerCodec,
       sinceMs: timeCodec,
-      fromEpoch: positionCodec,
-      branch: positionCodec,
+      fromEpoch: safeIntegerCodec,
+      branch: safeIntegerCodec,
       wallMs: timeCodec,
-      partitions: list(struct({ seq: positionCodec, sinceSeq: positionCodec }), partitionsMax),
+      partitions: list(struct({ seq: safeIntegerCodec, sinceSeq: safeIntegerCodec }), partitionsMax),
     }),
   ),
 });
@@ -142,7 +142,7 @@ const gathered = struct({ run: identifierCodec });
 /**
  * Reports that a restore point was not written, because the previous one is missing from the backup target.
  */
-const broken = struct({ run: identifierCodec, number: positionCodec });
+const broken = struct({ run: identifierCodec, number: safeIntegerCodec });
 /**
  * Reports that the archived log cannot be replayed on top of the full backup `id`. That backup is either
  * missing, or encrypted with different keys than the log.
@@ -165,6 +165,6 @@ export const logArchiveReportCodec = taggedUnion({
   broken,
   unusableBase,
 });
-export type LogArchiveReport = Decoded<typeof logArchiveReportCodec>;
+export type LogArchiveReport = CodecValue<typeof logArchiveReportCodec>;
 export type LogArchiveReportOf<T extends LogArchiveReport['type']> = Extract<LogArchiveReport, { type: T }>;
 export type LatestRestorePoint = NonNullable<LogArchiveReportOf<'latest'>['newest']>;

@@ -13,12 +13,12 @@
  * records.
  */
 import { hasCapability } from '../protocol/model/boot-id.js';
-import { highestRingCounter } from '../ring/epoch-bounds.js';
+import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import type { ConsistentCutProvider } from './backup-machine.js';
 import { LogArchiveAssignment } from './log-archive-assignment.js';
 import { ArchivedPositionTracker, type RestorePointDraft } from './archived-positions.js';
-import { encodeRestorePoint, restorePointFormat, type RestorePoint } from './restore-point.js';
+import { encodeRestorePoint, restorePointFormatVersion, type RestorePoint } from './restore-point.js';
 import type {
   LogArchiveCommand,
   LogArchiveReport,
@@ -26,7 +26,7 @@ import type {
   LatestRestorePoint,
 } from './log-archive-message.js';
 import type { ConsistentCut } from './consistent-cut.js';
-import { canRunBackup, type SourceSelectionInput } from './source-selection.js';
+import { canRunBackup, type BackupSourceSelectionInput } from './source-selection.js';
 
 export interface LogArchiveOptions {
   /** Unique ID of this archiving session. */
@@ -96,7 +96,7 @@ const responseTimeoutMs = 120_000;
 const gatherMs = 15_000;
 
 /** Coordinates continuous log archiving for one controller. */
-export class LogArchive {
+export class LogArchiveCoordinator {
   private assignment = new LogArchiveAssignment(0);
   /** Archived positions, or null until the latest restore point has been looked up. */
   private positions: ArchivedPositionTracker | null = null;
@@ -169,7 +169,7 @@ export class LogArchive {
    *
    * @param cluster - The cluster state, or null if the controller has no usable ring.
    */
-  tick(now: number, cluster: SourceSelectionInput | null): AddressedLogArchiveCommand[] {
+  tick(now: number, cluster: BackupSourceSelectionInput | null): AddressedLogArchiveCommand[] {
     if (cluster !== null) {
       if (this.positions === null) this.lookUpLatest(now, cluster);
       else this.advance(this.positions, now, cluster);
@@ -187,7 +187,7 @@ export class LogArchive {
     this.commands.push({ worker, command });
   }
 
-  private lookUpLatest(now: number, cluster: SourceSelectionInput): void {
+  private lookUpLatest(now: number, cluster: BackupSourceSelectionInput): void {
     if (now < this.lookupAt) return;
     const worker = cluster.workers.all().find((one) => canRunBackup(one))?.id;
     if (worker === undefined) return;
@@ -197,7 +197,7 @@ export class LogArchive {
     this.send(worker, { type: 'findLatest', ...this.location });
   }
 
-  private advance(positions: ArchivedPositionTracker, now: number, cluster: SourceSelectionInput): void {
+  private advance(positions: ArchivedPositionTracker, now: number, cluster: BackupSourceSelectionInput): void {
     const { step } = this;
     if (step.type === 'gathering') return this.gather(step, now, cluster);
     this.assign(positions, now, cluster);
@@ -218,7 +218,7 @@ export class LogArchive {
     }
   }
 
-  private gather(step: Gathering, now: number, { record, workers }: SourceSelectionInput): void {
+  private gather(step: Gathering, now: number, { record, workers }: BackupSourceSelectionInput): void {
     const { requested, completed, until } = step;
     for (const worker of workers.all()) {
       if (!canRunBackup(worker) || requested.has(worker.id)) continue;
@@ -229,7 +229,7 @@ export class LogArchive {
     if (areAllDone || now >= until) this.step = { type: 'resting' };
   }
 
-  private assign(positions: ArchivedPositionTracker, now: number, cluster: SourceSelectionInput): void {
+  private assign(positions: ArchivedPositionTracker, now: number, cluster: BackupSourceSelectionInput): void {
     for (const [worker, assigned] of this.assignment.assign(now, cluster)) {
       const items = assigned.map(({ partition, isLastResort }) => {
         const takesGap = isLastResort || !positions.isKnown(partition);
@@ -259,7 +259,7 @@ export class LogArchive {
     positions: ArchivedPositionTracker,
     step: Reaching,
     now: number,
-    cluster: SourceSelectionInput,
+    cluster: BackupSourceSelectionInput,
   ): void {
     const { cut, since } = step;
     const state = positions.checkCut(cut);
@@ -295,17 +295,17 @@ export class LogArchive {
   ): RestorePoint {
     const { release, branch } = this.options;
     const number = this.range.number + 1;
-    const highestEpoch = highestRingCounter(record);
+    const highestEpoch = highestRingVersionOrEpoch(record);
     const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.range;
     // A new archive excludes backups from earlier epochs, which may predate an accepted data loss.
     const fromEpoch = this.range.fromEpoch === 0 ? highestEpoch : this.range.fromEpoch;
     return {
-      ...{ format: restorePointFormat, release, number, first, sinceMs, fromEpoch, branch, wallMs },
+      ...{ format: restorePointFormatVersion, release, number, first, sinceMs, fromEpoch, branch, wallMs },
       ...{ dataFormat: record.formatVersion, highestEpoch, partitions, files },
     };
   }
 
-  private write(step: Writing, now: number, { workers }: SourceSelectionInput): void {
+  private write(step: Writing, now: number, { workers }: BackupSourceSelectionInput): void {
     if (now < step.resendAt) return;
     const staying = workers.all().filter((one) => canRunBackup(one));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
@@ -327,7 +327,7 @@ export class LogArchive {
     worker: WorkerId,
     report: LogArchiveReport,
     now: number,
-    cluster: SourceSelectionInput | null,
+    cluster: BackupSourceSelectionInput | null,
   ): void {
     if (report.run !== this.options.run) return;
     switch (report.type) {
@@ -366,7 +366,7 @@ export class LogArchive {
     worker: WorkerId,
     { reason, number, newest }: LogArchiveReportOf<'latest'>,
     now: number,
-    cluster: SourceSelectionInput | null,
+    cluster: BackupSourceSelectionInput | null,
   ): void {
     if (worker !== this.lookupWorker || this.positions !== null) return;
     if (reason !== '' || cluster === null) {
@@ -387,7 +387,7 @@ export class LogArchive {
    */
   private isOnTimeline(
     { branch, partitions }: LatestRestorePoint,
-    { record, workers }: SourceSelectionInput,
+    { record, workers }: BackupSourceSelectionInput,
   ): boolean {
     if (branch !== this.options.branch || partitions.length !== record.partitionCount) return false;
     return partitions.every(({ seq }, partition) => {

@@ -2,12 +2,12 @@
  * The backup manifest, which lists a backup's files and its consistent cut. It is written last, after all
  * files are in the target, so a backup without a manifest is incomplete.
  */
-import type { CutPosition } from './consistent-cut.js';
+import type { ConsistentCutPosition } from './consistent-cut.js';
 import {
   encodeMetadata,
-  hasFields,
+  createObjectValidator,
   isNonNegativeInteger,
-  isListOf,
+  createListValidator,
   isString,
   isTimestamp,
   parseMetadata,
@@ -66,13 +66,13 @@ export interface Manifest {
    */
   mark: { wallMs: number } | null;
   /** Final log position of each partition in the backup. */
-  partitions: CutPosition[];
+  partitions: ConsistentCutPosition[];
   files: BackupFile[];
   /** The public keys that encrypt the data files. Absent if there are none, and in older backups. */
   recipients?: readonly string[];
 }
 
-export const manifestFormat = 1;
+export const manifestFormatVersion = 1;
 const partitionsMax = 65_536;
 
 const isPartitionNumber: JsonValidator = (value) =>
@@ -83,15 +83,15 @@ const isOneOf =
     words.includes(value as string);
 
 /** Validators of the fields that the file descriptions in manifests and in restore points have in common. */
-export const dataFileChecks: Record<string, JsonValidator> = {
-  partitions: isListOf(isPartitionNumber),
+export const dataFileFieldValidators: Record<string, JsonValidator> = {
+  partitions: createListValidator(isPartitionNumber),
   bytes: isNonNegativeInteger,
   sha256: (hash) => typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash),
   rows: isNonNegativeInteger,
 };
 
-const isFile = hasFields({
-  ...dataFileChecks,
+const isFile = createObjectValidator({
+  ...dataFileFieldValidators,
   name: (name) => typeof name === 'string' && isSafePath(name) && !name.includes('/'),
   kind: isOneOf('partition', 'tail'),
   seq: isNonNegativeInteger,
@@ -110,17 +110,17 @@ const manifestChecks: Record<string, JsonValidator> = {
   dataFormat: isNonNegativeInteger,
   partitionCount: (count) => isNonNegativeInteger(count) && (count as number) <= partitionsMax,
   highestEpoch: isNonNegativeInteger,
-  mark: (mark) => mark === null || hasFields({ wallMs: isTimestamp })(mark),
-  partitions: isListOf(
-    hasFields({ partition: isPartitionNumber, epoch: isNonNegativeInteger, seq: isNonNegativeInteger }),
+  mark: (mark) => mark === null || createObjectValidator({ wallMs: isTimestamp })(mark),
+  partitions: createListValidator(
+    createObjectValidator({ partition: isPartitionNumber, epoch: isNonNegativeInteger, seq: isNonNegativeInteger }),
   ),
-  files: isListOf(isFile),
-  recipients: (keys) => keys === undefined || isListOf(isString)(keys),
+  files: createListValidator(isFile),
+  recipients: (keys) => keys === undefined || createListValidator(isString)(keys),
 };
 
 const schema = {
   subject: 'The manifest',
-  format: manifestFormat,
+  format: manifestFormatVersion,
   checks: manifestChecks,
   uncheckedMembers: [
     ...['format', 'release', 'clusterId', 'life', 'id', 'outcome', 'reason', 'begunAtMs', 'endedAtMs'],
@@ -144,14 +144,14 @@ export function totalBackupBytes({ files }: Pick<Manifest, 'files'>): number {
 }
 
 /** Returns the numbers of the cluster's partitions that a partial backup does not contain. */
-export function missingPartitions({ partitionCount, partitions }: Manifest): number[] {
+export function partitionsMissingFromBackup({ partitionCount, partitions }: Manifest): number[] {
   const present = new Set(partitions.map(({ partition }) => partition));
   return [...Array(partitionCount).keys()].filter((partition) => !present.has(partition));
 }
 
 /** Returns the warning for a full restore of a backup that lacks partitions, or null if it has all. */
 export function missingPartitionsWarning(manifest: Manifest): string | null {
-  const missing = missingPartitions(manifest);
+  const missing = partitionsMissingFromBackup(manifest);
   if (missing.length === 0) return null;
   const share = `${missing.length} of ${manifest.partitionCount} partitions`;
   return `backup ${manifest.id} is partial: ${share} are missing and will be empty: ${missing.join(' ')}`;

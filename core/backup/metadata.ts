@@ -37,12 +37,12 @@ export const isString: JsonValidator = (value) => typeof value === 'string';
 export const isNonNegativeInteger: JsonValidator = (value) =>
   Number.isSafeInteger(value) && (value as number) >= 0;
 export const isTimestamp: JsonValidator = (value) => typeof value === 'number' && Math.abs(value) <= timeMax;
-export const isListOf =
+export const createListValidator =
   (isItem: JsonValidator): JsonValidator =>
   (value) =>
     Array.isArray(value) && value.every(isItem);
 
-export function hasFields(checks: Record<string, JsonValidator>): JsonValidator {
+export function createObjectValidator(checks: Record<string, JsonValidator>): JsonValidator {
   return (value) => isObject(value) && invalidField(value, checks) === undefined;
 }
 

@@ -98,7 +98,7 @@ export function listRecoveryWindows(
  * Returns the latest recovery point at or before `atMs`. Returns null if neither the log archive nor a backup
  * covers that time.
  */
-export function recoveryPointAt(
+export function findRecoveryPointAtTime(
   backups: readonly StoredBackup[],
   logRanges: readonly ContiguousLogRange[],
   atMs: number,
@@ -125,7 +125,7 @@ export function lastRecoveryPointBefore(
 ): RecoveryPointRef | null {
   const started = listRecoveryWindows(backups, logRanges).filter(({ fromMs }) => fromMs <= atMs);
   if (started.length === 0) return null;
-  return recoveryPointAt(backups, logRanges, Math.max(...started.map(({ toMs }) => Math.min(toMs, atMs))));
+  return findRecoveryPointAtTime(backups, logRanges, Math.max(...started.map(({ toMs }) => Math.min(toMs, atMs))));
 }
 
 function rollForward(backup: StoredBackup, restorePoint: RestorePointFile | undefined): RecoveryPointRef {

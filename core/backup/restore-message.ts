@@ -9,12 +9,12 @@ import {
   ascii,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   timeCodec,
   u16,
   u32,
-  type Decoded,
+  type CodecValue,
 } from '../protocol/wire/wire.js';
 
 const partitions = list(u16, 65_536);
@@ -22,18 +22,18 @@ const partitions = list(u16, 65_536);
 const folder = ascii(512);
 
 export const restoreRequestCodec = struct({
-  requestId: positionCodec,
+  requestId: safeIntegerCodec,
   /** The restore source: a `RestoreSpec` serialized as ASCII JSON. */
   wanted: ascii(8_192),
   /**
    * Specifies which partitions to load from which recovery point, and in which epoch. If null, the worker
    * only locates the backup.
    */
-  order: optional(struct({ folder, epoch: positionCodec, partitions })),
+  order: optional(struct({ folder, epoch: safeIntegerCodec, partitions })),
 });
 
 export const restoreReportCodec = struct({
-  requestId: positionCodec,
+  requestId: safeIntegerCodec,
   /** Error message if the restore cannot proceed, otherwise ''. */
   failed: ascii(512),
   /**
@@ -47,7 +47,7 @@ export const restoreReportCodec = struct({
       /**
        * Upper bound of all replication epochs that the original cluster had allocated by the recovery point.
        */
-      highestEpoch: positionCodec,
+      highestEpoch: safeIntegerCodec,
       /**
        * Time as of which the data is restored (`instantMs`) and time at which the backup completed
        * (`endedAtMs`), both on the original cluster's clocks.
@@ -59,7 +59,7 @@ export const restoreReportCodec = struct({
   /** The restore that this worker has started, or null if there is none. */
   made: optional(
     struct({
-      epoch: positionCodec,
+      epoch: safeIntegerCodec,
       partitions,
       /** Number of partitions loaded so far. */
       loaded: u32,
@@ -69,11 +69,11 @@ export const restoreReportCodec = struct({
   ),
 });
 
-export type RestoreRequest = Decoded<typeof restoreRequestCodec>;
+export type RestoreRequest = CodecValue<typeof restoreRequestCodec>;
 export type RestoreCommand = NonNullable<RestoreRequest['order']>;
-export type RestoreReport = Decoded<typeof restoreReportCodec>;
+export type RestoreReport = CodecValue<typeof restoreReportCodec>;
 export type RestoreState = Omit<RestoreReport, 'requestId'>;
-export type FoundBackup = NonNullable<RestoreReport['found']>;
+export type RestoreSourceBackup = NonNullable<RestoreReport['found']>;
 
 type RestoreWork = Omit<RestoreCommand, 'folder'>;
 
@@ -99,12 +99,12 @@ export function formatPermanentFailure(reason: string): string {
   return permanentPrefix + reason;
 }
 
-export function isPermanentFailure(failed: string): boolean {
+export function isPermanentRestoreFailure(failed: string): boolean {
   return failed.startsWith(permanentPrefix);
 }
 
 /** Parses the `failed` field of a worker's report. */
 export function parseRestoreFailure(failed: string): RestoreFailure {
-  const permanent = isPermanentFailure(failed);
+  const permanent = isPermanentRestoreFailure(failed);
   return { message: permanent ? failed.slice(permanentPrefix.length) : failed, permanent };
 }

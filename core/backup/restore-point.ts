@@ -6,12 +6,12 @@
  * restore point. It is written only after those files are stored. Unlisted log files are ignored.
  */
 import { isRuleEnabled } from '../safety-rules.js';
-import { dataFileChecks, type BackupFile, type Manifest } from './manifest.js';
+import { dataFileFieldValidators, type BackupFile, type Manifest } from './manifest.js';
 import {
   encodeMetadata,
-  hasFields,
+  createObjectValidator,
   isNonNegativeInteger,
-  isListOf,
+  createListValidator,
   isString,
   isTimestamp,
   parseMetadata,
@@ -70,9 +70,9 @@ export interface RestorePoint {
   timeline?: string;
 }
 
-export const restorePointFormat = 1;
+export const restorePointFormatVersion = 1;
 
-const isFile = hasFields({ ...dataFileChecks, name: (name) => typeof name === 'string' && isSafePath(name) });
+const isFile = createObjectValidator({ ...dataFileFieldValidators, name: (name) => typeof name === 'string' && isSafePath(name) });
 
 const checks = {
   release: isString,
@@ -84,16 +84,16 @@ const checks = {
   wallMs: isTimestamp,
   dataFormat: isNonNegativeInteger,
   highestEpoch: isNonNegativeInteger,
-  partitions: isListOf(
-    (position) => isListOf(isNonNegativeInteger)(position) && (position as unknown[]).length === 3,
+  partitions: createListValidator(
+    (position) => createListValidator(isNonNegativeInteger)(position) && (position as unknown[]).length === 3,
   ),
-  files: isListOf(isFile),
+  files: createListValidator(isFile),
   timeline: (timeline: unknown) => timeline === undefined || isString(timeline),
 };
 
 const schema = {
   subject: 'The restore point',
-  format: restorePointFormat,
+  format: restorePointFormatVersion,
   checks,
   uncheckedMembers: [
     ...['format', 'release', 'number', 'first', 'sinceMs', 'fromEpoch', 'branch', 'wallMs', 'dataFormat'],

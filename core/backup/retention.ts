@@ -35,7 +35,7 @@ export const emptyRetentionCounts: RetentionCounts = {
 };
 
 /** A set of backups with its own retention policy, such as those created by one schedule. */
-export interface BackupGroup {
+export interface BackupRetentionGroup {
   ids: string[];
   /** The group's retention counts, or null to retain all its backups. */
   keep: RetentionCounts | null;
@@ -46,7 +46,7 @@ export interface BackupGroup {
  * counts of its group (such as a schedule) retain it.
  */
 export interface RetentionPolicy extends RetentionCounts {
-  groups?: BackupGroup[];
+  groups?: BackupRetentionGroup[];
 }
 
 export type RetentionCandidate = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' | 'keepUntilMs'> &
@@ -60,7 +60,7 @@ export interface LogRange {
   baseIds: ReadonlySet<string>;
 }
 
-export interface ArchivedRanges {
+export interface ArchivedLogRanges {
   /**
    * End of the point-in-time recovery window, in milliseconds since the Unix epoch. It is the earlier of the
    * current time and the last write to the archive, so a clock that jumps ahead cannot expire data.
@@ -94,7 +94,7 @@ export function planRetention(
   policy: RetentionPolicy,
   wallMs: number,
   logMs = disabledRecoveryWindowMs,
-  archive: ArchivedRanges = { endMs: wallMs, ranges: [] },
+  archive: ArchivedLogRanges = { endMs: wallMs, ranges: [] },
 ): string[] {
   const past = backups.filter(
     ({ begunAtMs }) => begunAtMs <= wallMs || !isRuleEnabled('retention-counts-past'),
@@ -153,7 +153,7 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
 function basesOfWindow(
   successful: readonly RetentionCandidate[],
   logMs: number,
-  archive: ArchivedRanges,
+  archive: ArchivedLogRanges,
 ): RetentionCandidate[] {
   const startMs = archive.endMs - logMs;
   const inWindow = archive.ranges.filter(({ toMs }) => toMs >= startMs);
@@ -174,7 +174,7 @@ function basesOfWindow(
 function futureBases(
   successful: readonly RetentionCandidate[],
   logMs: number,
-  { endMs }: ArchivedRanges,
+  { endMs }: ArchivedLogRanges,
 ): RetentionCandidate[] {
   const firstOfPeriod = new Map(successful.map((backup) => [Math.floor(cutTimeOf(backup) / logMs), backup]));
   return [...firstOfPeriod.values()].filter((backup) => Math.abs(cutTimeOf(backup) - endMs) < logMs);
@@ -188,7 +188,7 @@ function futureBases(
 export function logRetentionCutoffMs(
   backups: readonly RetentionCandidate[],
   logMs: number,
-  archive: ArchivedRanges,
+  archive: ArchivedLogRanges,
 ): number {
   const successful = backups.filter(isSuccessful).sort((a, b) => b.begunAtMs - a.begunAtMs);
   const bases = isRuleEnabled('base-backup-retained') ? basesOfWindow(successful, logMs, archive) : [];
@@ -237,7 +237,7 @@ export interface BackupDirectoryState {
 }
 
 /** Returns whether the files of an expired or never completed backup have outlived their grace period. */
-export function isDeletionDue(state: BackupDirectoryState, wallMs: number): boolean {
+export function isBackupDeletionDue(state: BackupDirectoryState, wallMs: number): boolean {
   const { hasManifest, expiredAtMs, newestAtMs } = state;
   if (hasManifest) return false;
   const since = Math.max(expiredAtMs ?? newestAtMs, newestAtMs);

@@ -7,7 +7,7 @@
 import { checkBackupFormat } from '../ring/data-format.js';
 import type { Manifest } from './manifest.js';
 import {
-  recoveryPointAt,
+  findRecoveryPointAtTime,
   lastRecoveryPointBefore,
   listRecoveryWindows,
   type RecoveryPointRef,
@@ -45,14 +45,14 @@ export interface RecoveryTarget extends Pick<RestoreSpec, 'store' | 'backup' | '
 }
 
 /** The timelines (incarnations of a cluster in the backup target) from which a restore request may select. */
-export interface TimelineScope {
+export interface CandidateTimelines {
   timelines: Timeline[];
   /** The backup that the request names, if any. */
   named?: StoredBackup;
 }
 
 /** Explains why no recovery point can be selected. */
-export interface SelectionError {
+export interface RecoverySelectionError {
   /**
    * The category of the error. `empty` means that no matching backup exists, `request` that the user must
    * change the request, and `damage` that backup data is corrupt or missing.
@@ -70,11 +70,11 @@ const rangesShownMax = 10;
  * Selects the timelines (backup directories of one cluster incarnation each) in which to search for a
  * recovery point. Returns an error if no backup matches, or if the choice of cluster or history is ambiguous.
  */
-export function selectTimelineScope(
+export function selectCandidateTimelines(
   all: readonly Timeline[],
   target: RecoveryTarget,
   time: TimeFormat,
-): TimelineScope | SelectionError {
+): CandidateTimelines | RecoverySelectionError {
   const { store, backup, at = Infinity, defaultStore } = target;
   const selected = all.filter((timeline) => matchesTimelineSelector(timeline, store));
   const matching = backup === '' ? selected : selected.filter((timeline) => hasBackup(timeline, backup));
@@ -135,7 +135,7 @@ export function matchesBackupName({ directory, manifest }: StoredBackup, name: s
  * Selects the timelines for a request that names a backup. The name can be ambiguous, because backup IDs are
  * timestamps, which clusters with the same schedule share.
  */
-function selectScopeByName(timelines: Timeline[], name: string): TimelineScope | SelectionError {
+function selectScopeByName(timelines: Timeline[], name: string): CandidateTimelines | RecoverySelectionError {
   const isNamed = (backup: StoredBackup) => matchesBackupName(backup, name);
   const [named, ...others] = listReadableBackups(timelines).filter(isNamed);
   if (others.length === 0 && timelines.length === 1)
@@ -159,7 +159,7 @@ export function listReadableBackups(timelines: readonly Timeline[]): StoredBacku
 }
 
 /** Returns the recovery point that a backup provides without the log. */
-export function backupRecoveryPoint(backup: StoredBackup): RecoveryPointRef {
+export function recoveryPointOfBackup(backup: StoredBackup): RecoveryPointRef {
   const { mark, endedAtMs } = backup.manifest;
   return { backup, restorePoint: null, wallMs: mark?.wallMs ?? endedAtMs };
 }
@@ -175,11 +175,11 @@ export function needsLogArchive({ backup, at, isPrefixRestore = false }: Recover
  * @param logRanges - The contiguous log ranges of the timelines in `scope`.
  */
 export function selectRecoveryPoint(
-  scope: TimelineScope,
+  scope: CandidateTimelines,
   logRanges: readonly ContiguousLogRange[],
   target: RecoveryTarget,
   time: TimeFormat,
-): RecoveryPointRef | SelectionError {
+): RecoveryPointRef | RecoverySelectionError {
   const { at = Infinity, isPrefixRestore = false } = target;
   const { timelines, named } = scope;
   if (target.backup !== '' && named === undefined) {
@@ -187,14 +187,14 @@ export function selectRecoveryPoint(
     const found = unreadable.find(({ directory }) => directory.endsWith(target.backup));
     return corruptionError(found?.reason ?? '');
   }
-  if (named !== undefined && at === Infinity) return checkSupported(backupRecoveryPoint(named));
+  if (named !== undefined && at === Infinity) return checkSupported(recoveryPointOfBackup(named));
   const backups = named === undefined ? listReadableBackups(timelines) : [named];
   const before = lastRecoveryPointBefore(backups, logRanges, at);
   const skipped =
     (named === undefined ? findSkippedBackup(timelines, before, at) : null) ??
     (needsLogArchive(target) ? findSkippedRestorePoint(timelines, logRanges, before, at) : null);
   const isExact = at < Infinity && !isPrefixRestore;
-  const point = isExact ? recoveryPointAt(backups, logRanges, at) : before;
+  const point = isExact ? findRecoveryPointAtTime(backups, logRanges, at) : before;
   if (point !== null) return skipped === null ? checkSupported(point) : corruptionError(skipped);
   if (at === Infinity) return skipped === null ? noCompleteBackupError(backups) : corruptionError(skipped);
   const problem = isExact
@@ -205,15 +205,15 @@ export function selectRecoveryPoint(
   return corruptionError(`${problem} ${skipped}`);
 }
 
-const requestError = (refused: string): SelectionError => ({ kind: 'request', refused });
-const corruptionError = (refused: string): SelectionError => ({ kind: 'damage', refused });
+const requestError = (refused: string): RecoverySelectionError => ({ kind: 'request', refused });
+const corruptionError = (refused: string): RecoverySelectionError => ({ kind: 'damage', refused });
 
-function noCompleteBackupError([newest]: readonly StoredBackup[]): SelectionError {
+function noCompleteBackupError([newest]: readonly StoredBackup[]): RecoverySelectionError {
   const hint = newest === undefined ? '' : ` Select the partial one with --backup ${newest.manifest.id}.`;
   return requestError(`There is no complete backup.${hint}`);
 }
 
-function checkSupported(point: RecoveryPointRef): RecoveryPointRef | SelectionError {
+function checkSupported(point: RecoveryPointRef): RecoveryPointRef | RecoverySelectionError {
   const { manifest } = point.backup;
   const refused = checkBackupFormat(`Backup ${manifest.id}`, manifest);
   return refused === null ? point : requestError(refused);

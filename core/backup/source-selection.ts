@@ -2,12 +2,12 @@
  * Selects the worker that reads each partition for a backup. Partitions are spread evenly over in-sync
  * followers. The primary is used only as a last resort, because load on it delays clients.
  */
-import { isCaughtUp, servingPrimaryReport } from '../control/planning/planner-input.js';
+import { isFollowerCaughtUp, servingPrimaryReport } from '../control/planning/planner-input.js';
 import { isWorkerUp, type WorkerDirectory, type WorkerRecord } from '../control/workers/worker-directory.js';
-import { sameIdentity, type ReplicaIdentity, type RingRecord, type WorkerId } from '../ring/ring-record.js';
+import { isSameReplicaIdentity, type ReplicaIdentity, type RingRecord, type WorkerId } from '../ring/ring-record.js';
 
 /** The cluster state from which backup sources are selected. */
-export interface SourceSelectionInput {
+export interface BackupSourceSelectionInput {
   record: RingRecord;
   workers: WorkerDirectory;
 }
@@ -21,8 +21,8 @@ type Candidates = readonly (readonly WorkerId[])[];
  * @param isUrgent - Applies if the partition has no serving primary. If true, all intact replicas are
  *   returned. If false, none are.
  */
-export function listSourceCandidates(
-  cluster: SourceSelectionInput,
+export function listBackupSourceWorkers(
+  cluster: BackupSourceSelectionInput,
   partition: number,
   isUrgent: boolean,
 ): Candidates {
@@ -33,8 +33,8 @@ export function listSourceCandidates(
   const eligible = voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
   const report = servingPrimaryReport(cluster, partition);
   if (report === null) return isUrgent ? [eligible.map(({ id }) => id)] : [];
-  const followers = eligible.filter((voter) => isCaughtUp(report, voter));
-  const primary = eligible.filter((voter) => sameIdentity(voter, configuration.primary));
+  const followers = eligible.filter((voter) => isFollowerCaughtUp(report, voter));
+  const primary = eligible.filter((voter) => isSameReplicaIdentity(voter, configuration.primary));
   return [followers.map(({ id }) => id), primary.map(({ id }) => id)];
 }
 

@@ -17,7 +17,7 @@ export const manifestFileName = 'manifest.json';
 export const expiredManifestFileName = 'expired';
 
 /** Files in a timeline directory that point to its latest successful backup and its latest restore point. */
-export const pointerFileNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
+export const latestPointerFileNames = { backup: 'latest-backup.json', mark: 'latest-mark.json' } as const;
 
 const deploymentIdLength = 8;
 const partitionDigits = 3;
@@ -50,7 +50,7 @@ export function partitionFileName(partition: number, part: number, attempt: stri
   return `p${String(partition).padStart(partitionDigits, '0')}-${part}-${attempt}.sqlite.gz`;
 }
 
-export function tailFileName(worker: string, part: number, attempt: string): string {
+export function logTailFileName(worker: string, part: number, attempt: string): string {
   return `tail-${toSafePathSegment(worker)}-${part}-${attempt}.sqlite.gz`;
 }
 

@@ -34,7 +34,7 @@ export interface Timeline {
   restorePoints: readonly RestorePointFile[];
 }
 
-export interface TargetContents {
+export interface BackupTargetContents {
   /** All readable backups in the backup target, newest first. */
   backups: readonly StoredBackup[];
   unreadable: readonly UnreadableBackup[];
@@ -46,7 +46,7 @@ const lastSegment = (directory: string): string => directory.split('/').at(-1) ?
 const parentOf = (directory: string): string => directory.split('/').slice(0, -1).join('/');
 
 /** Groups the contents of a target by timeline. */
-export function groupByTimeline({ backups, unreadable, restorePoints }: TargetContents): Timeline[] {
+export function groupByTimeline({ backups, unreadable, restorePoints }: BackupTargetContents): Timeline[] {
   const timelines: Timeline[] = [];
   const add = (directory: string, id: string, clusterId: string): Timeline => {
     const known = timelines.find(

@@ -12,7 +12,7 @@ import { WireError } from '../protocol/wire/wire.js';
 const expiryPrefix = expiryRecordKey(new Uint8Array(0));
 
 /** Returns the value to restore for `key`. Only expiry records change: their version gets the new epoch. */
-export function rewriteValueEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
+export function rewriteExpiryRecordEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
   const isExpiryRecord = expiryPrefix.every((byte, at) => key[at] === byte);
   if (!isExpiryRecord) return value;
   const expiry = parseExpiryRecord(value);
@@ -23,7 +23,7 @@ export function rewriteValueEpoch(key: Uint8Array, value: Uint8Array, epoch: num
  * Moves the versions in a transaction result, which is stored for idempotent retries, to the new epoch. A
  * result that cannot be decoded is returned unchanged.
  */
-export function rewriteResultEpoch(result: Uint8Array, epoch: number): Uint8Array {
+export function rewriteTransactionResultEpoch(result: Uint8Array, epoch: number): Uint8Array {
   if (result.length === 0) return result;
   try {
     const { rows, ...rest } = decodeTransactionResult(result);

@@ -4,16 +4,16 @@
  */
 import type { Limits } from '../limits.js';
 import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
-import type { WorkerRequests } from './worker-requests.js';
+import type { WorkerRequestSender } from './worker-requests.js';
 import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
-export class PolicyPublisher {
+export class AccessPolicyPublisher {
   private policy: SerializedPolicy | null = null;
 
   constructor(
     private readonly limits: Limits,
     private readonly workers: WorkerDirectory,
-    private readonly requests: Pick<WorkerRequests, 'send'>,
+    private readonly requests: Pick<WorkerRequestSender, 'send'>,
   ) {}
 
   publish(policy: SerializedPolicy, now: number): void {

@@ -8,7 +8,7 @@ import type { ConsistentCutOutcome } from '../backup/consistent-cut-coordinator.
 import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
 import type { ControlRequest, WorkerReport } from '../protocol/messages/control-message.js';
 import type { RingMetadata } from '../ring/ring-metadata.js';
-import type { Member, RingRecord, WorkerId } from '../ring/ring-record.js';
+import type { RingMember, RingRecord, WorkerId } from '../ring/ring-record.js';
 
 /** Result of reading the persisted ring. */
 export type RingLoadOutcome =
@@ -50,7 +50,7 @@ export interface ExpectedWorker {
   desiredState: 'stay' | 'restart' | 'remove';
 }
 
-export type PeerAddress = Pick<Member, 'host' | 'peerPort'>;
+export type PeerAddress = Pick<RingMember, 'host' | 'peerPort'>;
 
 export type ControlEvent =
   | { type: 'tick' }

@@ -5,23 +5,23 @@
 import type { LogFields } from '../log-event.js';
 import { ConsistentCutCoordinator } from '../backup/consistent-cut-coordinator.js';
 import type { Limits } from '../limits.js';
-import { PolicyPublisher } from './access-policy-publisher.js';
+import { AccessPolicyPublisher } from './access-policy-publisher.js';
 import type { EffectEmitter } from './control-event.js';
 import type { ReconfigurationOutcome } from './reconfiguration-task.js';
 import { DesiredTopology, type ConfiguredTopology } from './planning/desired-topology.js';
-import { PlanSchedule } from './planning/plan-schedule.js';
+import { PlanningScheduler } from './planning/plan-schedule.js';
 import { ActiveReconfigurations } from './reconfiguration/active-reconfigurations.js';
 import { RetryBackoff } from './reconfiguration/retry-backoff.js';
-import { FormatGate } from './ring/format-gate.js';
+import { DataFormatUpgradeGate } from './ring/format-gate.js';
 import { RingUpdater } from './ring/ring-updater.js';
-import { RingEdits } from './ring/ring-edits.js';
+import { RingEditor } from './ring/ring-edits.js';
 import { RingInitializer } from './ring/ring-initializer.js';
 import { PartitionHealthTracker } from './status/partition-health.js';
-import { WorkerRequests } from './worker-requests.js';
+import { WorkerRequestSender } from './worker-requests.js';
 import { ControllerStats } from './workers/controller-stats.js';
 import { FailureDetector } from './workers/failure-detector.js';
 import { LocalStoreRegistry } from './workers/local-store-registry.js';
-import { arePromisesChecked, isWorkerUp, WorkerDirectory } from './workers/worker-directory.js';
+import { arePromisedEpochsVerified, isWorkerUp, WorkerDirectory } from './workers/worker-directory.js';
 
 export interface ControllerMachineOptions extends ConfiguredTopology {
   id: string;
@@ -45,17 +45,17 @@ export interface ControllerMachineOptions extends ConfiguredTopology {
 export class ControllerComponents {
   readonly limits: Limits;
   readonly stats: ControllerStats;
-  readonly schedule: PlanSchedule;
+  readonly schedule: PlanningScheduler;
   readonly workers = new WorkerDirectory();
   readonly stores: LocalStoreRegistry;
   readonly updater: RingUpdater;
   readonly topology: DesiredTopology;
   readonly detector: FailureDetector;
-  readonly requests: WorkerRequests;
-  readonly access: PolicyPublisher;
+  readonly requests: WorkerRequestSender;
+  readonly access: AccessPolicyPublisher;
   readonly initializer: RingInitializer;
-  readonly edits: RingEdits;
-  readonly formats: FormatGate;
+  readonly edits: RingEditor;
+  readonly formats: DataFormatUpgradeGate;
   readonly reconfigurations: ActiveReconfigurations;
   readonly retries: RetryBackoff;
   readonly cuts: ConsistentCutCoordinator;
@@ -72,13 +72,13 @@ export class ControllerComponents {
     const { workers } = this;
     this.limits = limits;
     this.stats = options.stats ?? new ControllerStats();
-    this.schedule = new PlanSchedule(limits.heartbeatIntervalMs);
+    this.schedule = new PlanningScheduler(limits.heartbeatIntervalMs);
     this.stores = new LocalStoreRegistry(id, home, workers, emit);
     this.updater = new RingUpdater(clusterId, limits, this.stores, emit);
     this.topology = new DesiredTopology(options, this.updater, workers);
     this.detector = new FailureDetector(limits, workers, emit, this.stats);
-    this.requests = new WorkerRequests(limits, this.updater, workers, emit);
-    this.access = new PolicyPublisher(limits, workers, this.requests);
+    this.requests = new WorkerRequestSender(limits, this.updater, workers, emit);
+    this.access = new AccessPolicyPublisher(limits, workers, this.requests);
     this.cuts = new ConsistentCutCoordinator({
       record: () => (this.updater.trusted ? this.updater.record : null),
       runIdOf: (worker) => workers.get(worker)?.runId ?? '',
@@ -87,8 +87,8 @@ export class ControllerComponents {
     const initializer = { topology: this.topology, home, limits, confirmedLossToken, restore };
     this.initializer = new RingInitializer(initializer, this.updater, workers, ringCreated, emit);
     this.retries = new RetryBackoff(id);
-    this.formats = new FormatGate(limits.rollbackWindowMs, workers);
-    this.edits = new RingEdits(this.topology, this.updater, workers, {
+    this.formats = new DataFormatUpgradeGate(limits.rollbackWindowMs, workers);
+    this.edits = new RingEditor(this.topology, this.updater, workers, {
       logEvent: (message, fields) => this.logEvent(message, fields),
       isBusy: (partition) => this.reconfigurations.isReconfiguring(partition),
       confirmedLossToken,
@@ -103,7 +103,7 @@ export class ControllerComponents {
       updater: this.updater,
       send: (worker, request) => this.requests.send(worker, request),
       isUp: (identity) => isWorkerUp(workers.get(identity.id), identity),
-      isCompared: (identity) => arePromisesChecked(workers.get(identity.id), identity),
+      isCompared: (identity) => arePromisedEpochsVerified(workers.get(identity.id), identity),
       bootCountOf: (worker) => workers.get(worker)?.bootCount ?? 0,
       timeoutFactor: (partition) => this.retries.timeoutFactor(partition),
       nextRequestId: () => (this.requestId += 1),

@@ -9,10 +9,10 @@ import type { ControlEffect, ControlEvent } from './control-event.js';
 import { ControllerComponents, type ControllerMachineOptions } from './controller-components.js';
 import { Planner } from './planning/planner.js';
 import { replicaHostingWorkers } from './ring/membership.js';
-import type { ControllerView } from './status/controller-view.js';
+import type { ControllerStatusInput } from './status/controller-view.js';
 import { WorkerEventHandler } from './workers/worker-events.js';
 
-export class ControllerMachine {
+export class ControllerStateMachine {
   private readonly effects: ControlEffect[] = [];
   private readonly components: ControllerComponents;
   private readonly planner: Planner;
@@ -138,7 +138,7 @@ export class ControllerMachine {
       this.waitingFor = `the ring store to become readable: ${updater.unreadable}`;
   }
 
-  controllerView(now: number): ControllerView {
+  controllerView(now: number): ControllerStatusInput {
     const { updater, initializer, reconfigurations, topology, stores, workers } = this.components;
     const { record } = updater;
     return {

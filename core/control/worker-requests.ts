@@ -8,14 +8,14 @@ import { encodeRing } from '../protocol/wire/ring-codec.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import type { EffectEmitter } from './control-event.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import { hasCurrentAddresses, workerAddresses } from './ring/membership.js';
+import { hasCurrentWorkerAddresses, workerAddresses } from './ring/membership.js';
 import type { RingUpdater } from './ring/ring-updater.js';
 import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
 /** Interval at which a worker is asked to report all its replicas, as a number of heartbeat intervals. */
 const completeReportHeartbeats = 60;
 
-export class WorkerRequests {
+export class WorkerRequestSender {
   /**
    * The latest ring version that every worker should have. Versions that only allocate an epoch are not
    * published.
@@ -95,7 +95,7 @@ export class WorkerRequests {
     const { record } = this.updater;
     if (record === null || record.version <= this.publishedVersion) return;
     this.addressesMatched ||=
-      hasCurrentAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
+      hasCurrentWorkerAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
     if (!this.addressesMatched) return;
     this.publishedVersion = record.version;
     for (const worker of this.workers.all()) this.sendRing(worker, now);

@@ -5,7 +5,7 @@
 import type { ReplicaReport } from '../protocol/messages/control-message.js';
 import type { ReplicaContext, ControllerConnectionState } from './state/replica-context.js';
 import type { FollowerProgress } from './state/leader.js';
-import { isServing } from './primary/read-lease.js';
+import { isServingPrimary } from './primary/read-lease.js';
 import type { Replica } from './state/replica.js';
 
 /** Maximum lag, in entries, at which a follower still counts as caught up. */
@@ -30,7 +30,7 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
     lastSeq: replica.log.durable.lastSeq,
     commitSeq: replica.log.commitSeq,
     appliedSeq: replica.log.appliedSeq,
-    serving: isServing(replica),
+    serving: isServingPrimary(replica),
     followers,
     corrupt: replica.corrupt || replica.lostLog,
     copying: (replica.receiver?.snapshot ?? null) !== null,

@@ -25,14 +25,14 @@ const memberOnlyTypes = new Set<PeerMessage['type']>([
 ]);
 
 /** Returns whether the ring lists a worker as member, voter or learner. Always true if there is no ring. */
-export function isMember(ring: RingRecord | null, id: WorkerId): boolean {
+export function isRingMember(ring: RingRecord | null, id: WorkerId): boolean {
   if (ring === null || Object.hasOwn(ring.members, id)) return true;
   const isNamed = (found: { id: WorkerId }) => found.id === id;
   return ring.partitions.some(({ voters, learners }) => voters.some(isNamed) || learners.some(isNamed));
 }
 
 /** Returns whether a message from a non-member is accepted. Rejected messages are counted and logged. */
-export function isAllowedFromNonMember(
+export function acceptsNonMemberMessage(
   context: ReplicaContext,
   peer: PeerState,
   message: PeerMessage,

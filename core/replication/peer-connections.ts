@@ -2,25 +2,25 @@
  * Handles the opening and closing of peer connections: records the peer's identity and resets the replication
  * progress of its replicas.
  */
-import type { PeerBoot } from '../protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../protocol/messages/log-command.js';
 import { maxEpochJump } from '../ring/epoch-bounds.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { PeerFlowControl } from './primary/peer-flow-control.js';
 import type { ReplicaComponents } from './replica-components.js';
-import { isMember } from './non-member-filter.js';
+import { isRingMember } from './non-member-filter.js';
 
 export class PeerConnections {
   constructor(private readonly components: ReplicaComponents) {}
 
-  connected(run: PeerBoot): void {
+  connected(run: PeerBootRecord): void {
     const { context, heartbeat, access } = this.components;
     this.disconnected(run.id);
     const seen = context.peerBoots.of(run.id, run.storeId);
     const distrusted = isBootCountOutOfRange(run, seen);
     const isRemembered = distrusted || seen?.runId === run.runId;
     const comparison = { isCompared: false, hasCompared: false, sentPosition: -1 };
-    const trust = { distrusted, isMember: isMember(context.ring, run.id) };
+    const trust = { distrusted, isMember: isRingMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
     const share = new PeerFlowControl(() => context.queuedTo(run.id));
     const peer = { run, isRemembered, lastSeenAt: context.now, clock, share, ...comparison, ...trust };
@@ -68,6 +68,6 @@ export class PeerConnections {
  * Returns whether a boot count is implausibly high. Recording it would make every real boot of that local
  * store look like a stale disk.
  */
-function isBootCountOutOfRange({ bootCount }: PeerBoot, seen: PeerBoot | undefined): boolean {
+function isBootCountOutOfRange({ bootCount }: PeerBootRecord, seen: PeerBootRecord | undefined): boolean {
   return bootCount > (seen?.bootCount ?? 0) + maxEpochJump && isRuleEnabled('epoch-in-range');
 }

@@ -16,16 +16,16 @@ import { ReadHandler } from './primary/reads.js';
 import { WriteBarrier } from './primary/write-barrier.js';
 import { WriteHandler } from './primary/writes.js';
 import { Fencing } from './roles/fencing.js';
-import { Handover } from './roles/handover.js';
+import { PrimaryHandover } from './roles/handover.js';
 import { Leadership } from './roles/leadership.js';
 import { RingReconciler } from './roles/ring-reconciler.js';
 import type { ReplicaContext } from './state/replica-context.js';
-import { TableApplier } from './table/applier.js';
+import { LogEntryApplier } from './table/applier.js';
 
 export type ReplicaComponents = Readonly<ReturnType<typeof createReplicaComponents>>;
 
 export function createReplicaComponents(context: ReplicaContext) {
-  const applier = new TableApplier(context);
+  const applier = new LogEntryApplier(context);
   const snapshots = new SnapshotSender(context);
   const reads = new ReadHandler(context);
   const writes = new WriteHandler(context, applier, reads);
@@ -56,7 +56,7 @@ export function createReplicaComponents(context: ReplicaContext) {
     // Role transitions
     leadership,
     fencing: new Fencing(context, logReceiver),
-    handover: new Handover(context),
+    handover: new PrimaryHandover(context),
     ringReconciler: new RingReconciler(context, leadership),
   };
 }

@@ -8,10 +8,10 @@
 import type { Limits } from '../limits.js';
 import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
 import type { ControlRequest } from '../protocol/messages/control-message.js';
-import type { Checksum } from '../protocol/wire/entry.js';
-import type { PeerBoot, RecoveredLocalStore } from '../protocol/messages/log-command.js';
+import type { ChecksumFunction } from '../protocol/wire/entry.js';
+import type { PeerBootRecord, RecoveredLocalStore } from '../protocol/messages/log-command.js';
 import type {
-  NotApplied,
+  NotAppliedOutcome,
   Operation,
   ReadOperation,
   Row,
@@ -19,16 +19,16 @@ import type {
 } from '../protocol/model/operation.js';
 import type { PeerMessage } from '../protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../protocol/messages/change-feed-message.js';
-import type { LogRangeRead } from '../protocol/messages/history-message.js';
-import type { RangeRead, TableRange } from '../protocol/messages/range-read.js';
+import type { LogRangeReadRequest } from '../protocol/messages/history-message.js';
+import type { PartitionRangeRead, TableRangeResult } from '../protocol/messages/range-read.js';
 import { decodeRing } from '../protocol/wire/ring-codec.js';
 import { parseDeploymentId, hasCapability } from '../protocol/model/boot-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import { notApplied, checkCanServe } from './primary/admission.js';
-import type { ChangesCallback, LogRangeCallback } from './primary/change-feed-reads.js';
+import { notAppliedOutcome, checkCanServePartition } from './primary/admission.js';
+import type { ChangeFeedReadCallback, LogRangeReadCallback } from './primary/change-feed-reads.js';
 import { QueueReader } from './primary/queue-reads.js';
-import type { RangeCallback } from './primary/range-reads.js';
+import type { RangeReadCallback } from './primary/range-reads.js';
 import type { ReadMode } from './primary/read-lease.js';
 import type { StoredWriteState } from './primary/writes.js';
 import { ControllerCommandRouter } from './controller-command-router.js';
@@ -38,19 +38,19 @@ import { createReplicaComponents, type ReplicaComponents } from './replica-compo
 import { ReplicaTimers } from './replica-timers.js';
 import { ReplicaContext, type ClockReading } from './state/replica-context.js';
 import type { DiskSpace } from './state/disk-pressure.js';
-import type { Effect, ReadCallback, WriteCallback } from './state/effect.js';
+import type { ReplicaEffect, ReadCallback, WriteCallback } from './state/effect.js';
 import { advanceUptime, resetLogTimeFromEntry, resetLogTime, nextLogTime } from './state/log-time.js';
 import type { ReplicaStats } from './state/replica-stats.js';
-import { replicaFromRecovered, type Replica } from './state/replica.js';
+import { createReplicaFromDiskState, type Replica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
-import { isAllowedFromNonMember } from './non-member-filter.js';
+import { acceptsNonMemberMessage } from './non-member-filter.js';
 
 export interface ReplicaMachineOptions {
   id: WorkerId;
   clusterId: string;
   runId: string;
   limits: Limits;
-  checksum: Checksum;
+  checksum: ChecksumFunction;
   recovered: RecoveredLocalStore;
   /** The read mode. Defaults to `lease`. */
   reads?: ReadMode;
@@ -68,11 +68,11 @@ export interface ReplicaMachineOptions {
   queuedTo?: (peer: WorkerId) => number;
 }
 
-type RefusalCallback = (refusal: NotApplied) => void;
+type RefusalCallback = (refusal: NotAppliedOutcome) => void;
 type LeadingReplica = Replica & { leader: NonNullable<Replica['leader']> };
 
 /** The deterministic state machine that makes all replication decisions of a worker. */
-export class ReplicaMachine {
+export class ReplicaStateMachine {
   readonly context: ReplicaContext;
   /**
    * Loads and caches the unclaimed jobs of queues. A queue must be loaded before one of its jobs can be
@@ -101,7 +101,7 @@ export class ReplicaMachine {
     this.ticks = new ReplicaTimers(this.components);
     if (options.heldAccess !== undefined) this.components.access.open(options.heldAccess);
     for (const found of recovered.replicas)
-      context.replicas.set(found.partition, replicaFromRecovered(found));
+      context.replicas.set(found.partition, createReplicaFromDiskState(found));
     for (const run of recovered.peerRuns) context.peerBoots.remember(run);
   }
 
@@ -109,7 +109,7 @@ export class ReplicaMachine {
    * Starts the state machine from the state recovered from disk. `recovered` must be the value that was
    * passed to the constructor.
    */
-  start(at: ClockReading, recovered: RecoveredLocalStore): Effect[] {
+  start(at: ClockReading, recovered: RecoveredLocalStore): ReplicaEffect[] {
     return this.step(at, () => {
       const { context } = this;
       // The previous boot may have granted leases of the configured duration before that duration was
@@ -134,7 +134,7 @@ export class ReplicaMachine {
   }
 
   /** Runs the `done` callback of a completed effect. */
-  resume(at: ClockReading, run: () => void): Effect[] {
+  resume(at: ClockReading, run: () => void): ReplicaEffect[] {
     return this.step(at, run);
   }
 
@@ -157,7 +157,7 @@ export class ReplicaMachine {
     operation: WriteOperation,
     stored: StoredWriteState,
     done: WriteCallback,
-  ): Effect[] {
+  ): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (this.admit(replica, epoch, done)) this.components.writes.write(replica, operation, stored, done);
@@ -170,12 +170,12 @@ export class ReplicaMachine {
     epoch: number,
     done: RefusalCallback,
   ): replica is LeadingReplica {
-    const refusal = checkCanServe(replica, epoch);
+    const refusal = checkCanServePartition(replica, epoch);
     if (refusal !== null) this.refuse(done, refusal);
     return refusal === null;
   }
 
-  private refuse(done: RefusalCallback, refusal: NotApplied): void {
+  private refuse(done: RefusalCallback, refusal: NotAppliedOutcome): void {
     this.context.answer(() => done(refusal));
   }
 
@@ -186,7 +186,7 @@ export class ReplicaMachine {
     operation: ReadOperation,
     row: Row | null,
     done: ReadCallback,
-  ): Effect[] {
+  ): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined || !this.components.reads.readAsReplica(replica, operation, row, done)) {
@@ -200,10 +200,10 @@ export class ReplicaMachine {
     at: ClockReading,
     partition: number,
     epoch: number,
-    read: RangeRead,
-    table: TableRange,
-    done: RangeCallback,
-  ): Effect[] {
+    read: PartitionRangeRead,
+    table: TableRangeResult,
+    done: RangeReadCallback,
+  ): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined || !this.components.rangeReads.readAsReplica(replica, read, table, done)) {
@@ -217,8 +217,8 @@ export class ReplicaMachine {
     partition: number,
     epoch: number,
     read: ChangeFeedReadRequest,
-    done: ChangesCallback,
-  ): Effect[] {
+    done: ChangeFeedReadCallback,
+  ): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (this.admit(replica, epoch, done))
@@ -227,7 +227,7 @@ export class ReplicaMachine {
   }
 
   /** Reads committed entries. Any replica can serve this. */
-  readPast(at: ClockReading, partition: number, read: LogRangeRead, done: LogRangeCallback): Effect[] {
+  readPast(at: ClockReading, partition: number, read: LogRangeReadRequest, done: LogRangeReadCallback): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
     if (replica === undefined) this.refuse(done, unservable);
@@ -254,15 +254,15 @@ export class ReplicaMachine {
     return replica === undefined ? undefined : this.components.reads.known(replica, operation, isRead);
   }
 
-  peerConnected(at: ClockReading, run: PeerBoot): Effect[] {
+  peerConnected(at: ClockReading, run: PeerBootRecord): ReplicaEffect[] {
     return this.step(at, () => this.peerConnections.connected(run));
   }
 
-  peerDisconnected(at: ClockReading, peer: WorkerId): Effect[] {
+  peerDisconnected(at: ClockReading, peer: WorkerId): ReplicaEffect[] {
     return this.step(at, () => this.peerConnections.disconnected(peer));
   }
 
-  peerMessages(at: ClockReading, from: WorkerId, messages: readonly PeerMessage[]): Effect[] {
+  peerMessages(at: ClockReading, from: WorkerId, messages: readonly PeerMessage[]): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const peer = this.context.peers.get(from);
     if (peer !== undefined) {
@@ -270,7 +270,7 @@ export class ReplicaMachine {
       for (const message of messages) {
         if (this.context.stopped) break;
         if (peer.distrusted && message.type !== 'remembered') continue;
-        if (!peer.isMember && !isAllowedFromNonMember(this.context, peer, message)) continue;
+        if (!peer.isMember && !acceptsNonMemberMessage(this.context, peer, message)) continue;
         if (message.type === 'append') this.components.clocks.observePeerTime(peer.clock, message.sentAt);
         this.peerRouter.route(from, message);
       }
@@ -279,7 +279,7 @@ export class ReplicaMachine {
   }
 
   /** Registers a controller connection. `runId` is the run ID of the controller process. */
-  controllerConnected(at: ClockReading, controller: string, runId: string): Effect[] {
+  controllerConnected(at: ClockReading, controller: string, runId: string): ReplicaEffect[] {
     return this.step(at, () => {
       this.context.controllers.set(controller, {
         reported: new Map(),
@@ -294,15 +294,15 @@ export class ReplicaMachine {
     });
   }
 
-  controllerDisconnected(at: ClockReading, controller: string): Effect[] {
+  controllerDisconnected(at: ClockReading, controller: string): ReplicaEffect[] {
     return this.step(at, () => this.context.controllers.delete(controller));
   }
 
-  controllerRequest(at: ClockReading, controller: string, request: ControlRequest): Effect[] {
+  controllerRequest(at: ClockReading, controller: string, request: ControlRequest): ReplicaEffect[] {
     return this.step(at, () => this.controllerRouter.route(controller, request));
   }
 
-  checkpointed(at: ClockReading, positions: { partition: number; seq: number }[]): Effect[] {
+  checkpointed(at: ClockReading, positions: { partition: number; seq: number }[]): ReplicaEffect[] {
     return this.step(at, () => this.components.applier.checkpointed(positions));
   }
 
@@ -310,7 +310,7 @@ export class ReplicaMachine {
    * Handles a corrupt row in a partition. A null `partition` means that a structure shared by all partitions
    * is corrupt.
    */
-  foundCorruption(at: ClockReading, partition: number | null): Effect[] {
+  foundCorruption(at: ClockReading, partition: number | null): ReplicaEffect[] {
     return this.step(at, () => {
       if (partition === null) return this.context.eligibility.recordDefect('its table file is corrupt');
       const replica = this.context.replicas.get(partition);
@@ -322,12 +322,12 @@ export class ReplicaMachine {
     });
   }
 
-  diskMeasured(at: ClockReading, space: DiskSpace): Effect[] {
+  diskMeasured(at: ClockReading, space: DiskSpace): ReplicaEffect[] {
     return this.step(at, () => this.components.applier.handleDiskSpace(space));
   }
 
   /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
-  leave(at: ClockReading): Effect[] {
+  leave(at: ClockReading): ReplicaEffect[] {
     return this.step(at, () => {
       this.context.leaving = true;
       this.components.heartbeat.sendSoon();
@@ -336,7 +336,7 @@ export class ReplicaMachine {
   }
 
   /** Writes and sends the batched entries. Called at the end of an event loop iteration. */
-  flush(at: ClockReading): Effect[] {
+  flush(at: ClockReading): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const { dirty } = this.context;
     this.context.dirty = [];
@@ -358,12 +358,12 @@ export class ReplicaMachine {
     return this.components.applier.isFinishing;
   }
 
-  tick(at: ClockReading): Effect[] {
+  tick(at: ClockReading): ReplicaEffect[] {
     const scope = this.ticks.scope(at.now);
     return this.step(at, () => this.ticks.tick(scope));
   }
 
-  private step(at: ClockReading, run: () => void): Effect[] {
+  private step(at: ClockReading, run: () => void): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     run();
     return this.end();
@@ -382,9 +382,9 @@ export class ReplicaMachine {
     return true;
   }
 
-  private end(): Effect[] {
+  private end(): ReplicaEffect[] {
     return this.context.takeEffects();
   }
 }
 
-const unservable = notApplied('moved', 'this worker has no replica of the partition');
+const unservable = notAppliedOutcome('moved', 'this worker has no replica of the partition');

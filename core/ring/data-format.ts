@@ -6,19 +6,19 @@ import { assert } from '../assert.js';
 import { KvorumError } from '../errors.js';
 
 /** The oldest data format that this release reads. */
-export const oldestFormat = 2;
+export const oldestDataFormat = 2;
 
-/** The release that introduced each supported format, starting with {@link oldestFormat}. */
+/** The release that introduced each supported format, starting with {@link oldestDataFormat}. */
 const releases = ['0.2.0'];
 
 /** Returns the latest data format that this release reads and writes. */
-export function latestFormat(): number {
-  return oldestFormat + releases.length - 1;
+export function latestDataFormat(): number {
+  return oldestDataFormat + releases.length - 1;
 }
 
 /** Returns the earliest release that reads a supported format. */
 export function minReleaseForFormat(format: number): string {
-  const release = releases[format - oldestFormat];
+  const release = releases[format - oldestDataFormat];
   assert(release !== undefined, 'the data format must be supported', { format });
   return release;
 }
@@ -28,20 +28,20 @@ export function minReleaseForFormat(format: number): string {
  *
  * @returns A function that removes the format again.
  */
-export function addTestFormat(release: string): () => void {
+export function registerTestDataFormat(release: string): () => void {
   releases.push(release);
   return () => void releases.pop();
 }
 
 /**
- * Returns the error message for data that predates {@link oldestFormat}, including the upgrade path.
+ * Returns the error message for data that predates {@link oldestDataFormat}, including the upgrade path.
  *
  * @param subject - The rejected file or document.
  */
 export function obsoleteFormatMessage(subject: string): string {
   return (
-    `${subject} predates data format ${oldestFormat}, the oldest that this release supports; nothing was changed. ` +
-    `Run release ${minReleaseForFormat(oldestFormat)} until the data format is ${oldestFormat} ` +
+    `${subject} predates data format ${oldestDataFormat}, the oldest that this release supports; nothing was changed. ` +
+    `Run release ${minReleaseForFormat(oldestDataFormat)} until the data format is ${oldestDataFormat} ` +
     "(formatVersion in a worker's /v1/ring; it is raised after --rollback-window), then upgrade"
   );
 }
@@ -55,13 +55,13 @@ export function checkBackupFormat(
   subject: string,
   { dataFormat, release }: { dataFormat: number; release: string },
 ): string | null {
-  if (dataFormat > latestFormat())
+  if (dataFormat > latestDataFormat())
     return `${subject} has a newer data format. Restore it with release ${release}.`;
-  if (dataFormat >= oldestFormat) return null;
+  if (dataFormat >= oldestDataFormat) return null;
   return (
     `${subject} has data format ${dataFormat}, which this release does not support; nothing was changed. ` +
-    `Restore it with release ${minReleaseForFormat(oldestFormat)}, ` +
-    `run that release until the data format is ${oldestFormat}, then upgrade.`
+    `Restore it with release ${minReleaseForFormat(oldestDataFormat)}, ` +
+    `run that release until the data format is ${oldestDataFormat}, then upgrade.`
   );
 }
 

@@ -21,7 +21,7 @@ export const epochWrapSize = 2 ** 32;
  * Upper bound of epoch numbers. It keeps snapshot transfer IDs, which consist of an epoch and ten more bits,
  * within the safe integer range.
  */
-export const epochsMax = 2 ** 42;
+export const maxEpochNumber = 2 ** 42;
 /**
  * Maximum amount by which a received epoch may exceed the expected value before it is rejected. Epochs are
  * derived from the wall clock at 16 per second, so this tolerates about 18 hours of clock skew or idle time.
@@ -31,7 +31,7 @@ export const maxEpochJump = 2 ** 20;
 /** Converts wall-clock milliseconds to an epoch. Returns 0 if the time is implausible. */
 export function wallClockToEpoch(wall: number): number {
   const value = Math.floor(((wall - clockStartMs) / 1_000) * epochsPerSecond);
-  return value > 0 && value < epochsMax ? value : 0;
+  return value > 0 && value < maxEpochNumber ? value : 0;
 }
 
 /**
@@ -43,11 +43,11 @@ export function wallClockToEpoch(wall: number): number {
 export function isEpochInRange(epoch: number, known: number, wall: number): boolean {
   if (epoch <= known + maxEpochJump || !isRuleEnabled('epoch-in-range')) return true;
   const clock = wallClockToEpoch(wall);
-  return epoch < epochsMax && (clock === 0 || epoch % epochWrapSize <= clock + maxEpochJump);
+  return epoch < maxEpochNumber && (clock === 0 || epoch % epochWrapSize <= clock + maxEpochJump);
 }
 
 /** Returns the largest of a ring configuration's version number and all its epoch numbers. */
-export function highestRingCounter({ version, epochCounter, partitions }: RingRecord): number {
+export function highestRingVersionOrEpoch({ version, epochCounter, partitions }: RingRecord): number {
   return partitions.reduce(
     (highest, { epoch, attempt }) => Math.max(highest, epoch, attempt),
     Math.max(version, epochCounter),

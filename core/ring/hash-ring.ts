@@ -46,8 +46,8 @@ export class HashRing {
   }
 
   /** Returns all workers in clockwise order from the start of the partition's hash range. */
-  preference(partition: number, partitionCount: number): WorkerPreference {
-    return new WorkerPreference((length) => this.#walk(partition / partitionCount, length));
+  preference(partition: number, partitionCount: number): WorkerPreferenceOrder {
+    return new WorkerPreferenceOrder((length) => this.#walk(partition / partitionCount, length));
   }
 
   /** Returns up to `length` distinct workers, walking clockwise from `start`. */
@@ -84,7 +84,7 @@ export class HashRing {
  * A lazily computed preference order of all workers. Most searches end within the first few, and with a
  * thousand workers, computing every complete order would dominate the planning time.
  */
-export class WorkerPreference {
+export class WorkerPreferenceOrder {
   #known: number[] = [];
   #requested = 0;
 

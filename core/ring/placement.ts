@@ -17,7 +17,7 @@ import { assert } from '../assert.js';
 import { isPartitionCount } from './hash.js';
 import { HashRing } from './hash-ring.js';
 import { PrimaryAssignment } from './primary-assignment.js';
-import { noWorker, ReplicaAssignment } from './replica-assignment.js';
+import { noWorkerIndex, ReplicaAssignment } from './replica-assignment.js';
 import type { WorkerId } from './ring-record.js';
 
 /** The member fields that placement uses. Omit any worker that must not host replicas. */
@@ -116,7 +116,7 @@ class PlacementPlan {
   readonly #replicaCount: number;
   readonly #replicasPerZone: number;
   readonly #currentVoters: readonly (readonly number[])[];
-  /** The current primary of each partition, or `noWorker` if it is no longer a member. */
+  /** The current primary of each partition, or `noWorkerIndex` if it is no longer a member. */
   readonly #currentPrimaries: readonly number[];
   readonly #loadMax: number;
   readonly #assignment: ReplicaAssignment;
@@ -138,9 +138,9 @@ class PlacementPlan {
     assert(indexes.size === members.length, 'member IDs must be distinct');
     const partitions = [...Array(request.partitionCount).keys()];
     this.#currentVoters = partitions.map((partition) =>
-      [...new Set(request.current?.[partition])].map((id) => indexes.get(id) ?? noWorker),
+      [...new Set(request.current?.[partition])].map((id) => indexes.get(id) ?? noWorkerIndex),
     );
-    this.#currentPrimaries = this.#currentVoters.map((voters) => voters[0] ?? noWorker);
+    this.#currentPrimaries = this.#currentVoters.map((voters) => voters[0] ?? noWorkerIndex);
 
     const ring = new HashRing(this.#ids);
     this.#assignment = new ReplicaAssignment(
@@ -156,24 +156,24 @@ class PlacementPlan {
   }
 
   /**
-   * Adjusts a partition's list of workers to the length `voterCount`. A short list is padded with `noWorker`.
-   * A long list first loses its `noWorker` entries, then workers that share a zone, then its last entries.
+   * Adjusts a partition's list of workers to the length `voterCount`. A short list is padded with `noWorkerIndex`.
+   * A long list first loses its `noWorkerIndex` entries, then workers that share a zone, then its last entries.
    */
   #slotsFor(current: readonly number[], voterCount: number): number[] {
     const slots = [...current];
-    while (slots.length < voterCount) slots.push(noWorker);
+    while (slots.length < voterCount) slots.push(noWorkerIndex);
     while (slots.length > voterCount) slots.splice(this.#leastWorthKeeping(slots), 1);
     return slots;
   }
 
   #leastWorthKeeping(slots: readonly number[]): number {
-    const vacant = slots.indexOf(noWorker);
+    const vacant = slots.indexOf(noWorkerIndex);
     if (vacant !== -1) return vacant;
     const sharesZone = (worker: number) =>
       slots.filter((other) => this.#zones[other] === this.#zones[worker]).length > 1;
     // The first slot is the primary, which is kept as long as another slot can be removed.
     const candidates = slots.slice(1).filter(sharesZone);
-    return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? noWorker);
+    return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? noWorkerIndex);
   }
 
   /**
@@ -184,10 +184,10 @@ class PlacementPlan {
     const assignment = this.#assignment;
     assignment.slots.forEach((slots, partition) => {
       // Each iteration fills one slot.
-      while (slots.includes(noWorker) && assignment.placeStrictly(partition, noWorker));
+      while (slots.includes(noWorkerIndex) && assignment.placeStrictly(partition, noWorkerIndex));
     });
     assignment.slots.forEach((slots, partition) => {
-      while (slots.includes(noWorker)) assignment.place(partition, noWorker);
+      while (slots.includes(noWorkerIndex)) assignment.place(partition, noWorkerIndex);
     });
   }
 
@@ -272,8 +272,8 @@ class PlacementPlan {
   withPrimaries(): PartitionPlacement[] {
     const voters = this.#assignment.slots;
     const kept = voters.map((workers, partition) => {
-      const primary = this.#currentPrimaries[partition] ?? noWorker;
-      return workers.includes(primary) ? primary : noWorker;
+      const primary = this.#currentPrimaries[partition] ?? noWorkerIndex;
+      return workers.includes(primary) ? primary : noWorkerIndex;
     });
     const primaries = new PrimaryAssignment(voters, kept, this.#ids.length, {
       loadMax: maxLoadPerWorker(this.#partitionCount, this.#ids.length),
@@ -281,13 +281,13 @@ class PlacementPlan {
       loadTarget: Math.floor(this.#partitionCount / this.#ids.length),
     });
     voters.forEach((_, partition) => {
-      if (primaries.primaries[partition] !== noWorker) return;
+      if (primaries.primaries[partition] !== noWorkerIndex) return;
       primaries.choose(partition, this.#currentVoters[partition] ?? []);
     });
     primaries.even();
     return voters.map((workers, partition) => ({
       voters: workers.map((worker) => this.#idOf(worker)),
-      primary: this.#idOf(primaries.primaries[partition] ?? noWorker),
+      primary: this.#idOf(primaries.primaries[partition] ?? noWorkerIndex),
     }));
   }
 

@@ -7,9 +7,9 @@
  * met (Hall's theorem: if every voter gets an equal fraction of its partition, no worker exceeds its bound).
  */
 import { assert } from '../assert.js';
-import { noWorker } from './replica-assignment.js';
+import { noWorkerIndex } from './replica-assignment.js';
 
-export interface PrimaryLimits {
+export interface PrimariesPerWorkerLimits {
   readonly loadMax: number;
   /**
    * Minimum number of primaries per worker. A worker below it takes over primaries until it has `loadTarget`.
@@ -24,17 +24,17 @@ export class PrimaryAssignment {
 
   constructor(
     private readonly voters: readonly (readonly number[])[],
-    /** The primary of each partition, or {@link noWorker} until one is chosen. */
+    /** The primary of each partition, or {@link noWorkerIndex} until one is chosen. */
     readonly primaries: number[],
     workerCount: number,
-    private readonly limits: PrimaryLimits,
+    private readonly limits: PrimariesPerWorkerLimits,
   ) {
     this.#loads = new Array<number>(workerCount).fill(0);
     this.#heldBy = Array.from({ length: workerCount }, () => []);
     voters.forEach((workers, partition) => {
       for (const worker of workers) this.#heldBy[worker]?.push(partition);
-      const primary = primaries[partition] ?? noWorker;
-      if (primary !== noWorker) this.#add(primary, 1);
+      const primary = primaries[partition] ?? noWorkerIndex;
+      if (primary !== noWorkerIndex) this.#add(primary, 1);
     });
   }
 
@@ -128,8 +128,8 @@ export class PrimaryAssignment {
 
   #partitionsFollowedBy(worker: number): Change[] {
     return this.#held(worker).flatMap((partition) => {
-      const from = this.primaries[partition] ?? noWorker;
-      return from === worker || from === noWorker ? [] : [{ partition, from, to: worker }];
+      const from = this.primaries[partition] ?? noWorkerIndex;
+      return from === worker || from === noWorkerIndex ? [] : [{ partition, from, to: worker }];
     });
   }
 

@@ -11,15 +11,15 @@
  * - Both of these without the zone limit.
  */
 import { assert } from '../assert.js';
-import type { WorkerPreference } from './hash-ring.js';
+import type { WorkerPreferenceOrder } from './hash-ring.js';
 
 /**
  * Worker index that means "no worker": for a replica that is not placed yet, or a move in which no worker
  * leaves.
  */
-export const noWorker = -1;
+export const noWorkerIndex = -1;
 
-export interface AssignmentLimits {
+export interface ReplicasPerWorkerLimits {
   /** Workers below this number of replicas are filled before any worker exceeds it. */
   readonly loadTarget: number;
   /** Maximum number of replicas per worker. */
@@ -59,17 +59,17 @@ export class ReplicaAssignment {
   changeCount = 0;
 
   constructor(
-    /** The replica slots of each partition: one entry per replica, holding a worker or {@link noWorker}. */
+    /** The replica slots of each partition: one entry per replica, holding a worker or {@link noWorkerIndex}. */
     readonly slots: number[][],
     private readonly zones: readonly number[],
     /** The hash ring's preference order of workers for each partition. */
-    private readonly preferences: readonly WorkerPreference[],
-    private readonly limits: AssignmentLimits,
+    private readonly preferences: readonly WorkerPreferenceOrder[],
+    private readonly limits: ReplicasPerWorkerLimits,
   ) {
     this.#held = zones.map(() => new Set<number>());
     this.#exhausted = new Uint8Array(zones.length);
     slots.forEach((workers, partition) => {
-      for (const worker of workers) if (worker !== noWorker) this.#heldBy(worker).add(partition);
+      for (const worker of workers) if (worker !== noWorkerIndex) this.#heldBy(worker).add(partition);
     });
   }
 
@@ -90,7 +90,7 @@ export class ReplicaAssignment {
     const zone = this.zones[worker];
     let count = 0;
     for (const other of this.#slotsOf(partition)) {
-      if (other !== noWorker && other !== leaving && this.zones[other] === zone) count += 1;
+      if (other !== noWorkerIndex && other !== leaving && this.zones[other] === zone) count += 1;
     }
     return count;
   }
@@ -105,7 +105,7 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Moves the partition's replica from worker `from` to worker `to`. If `from` is {@link noWorker}, a replica
+   * Moves the partition's replica from worker `from` to worker `to`. If `from` is {@link noWorkerIndex}, a replica
    * that had no worker is placed.
    */
   replace(partition: number, from: number, to: number): void {
@@ -113,7 +113,7 @@ export class ReplicaAssignment {
     const slot = workers.indexOf(from);
     assert(slot !== -1 && !workers.includes(to), 'a replica must move to a worker that does not have one');
     workers[slot] = to;
-    if (from !== noWorker) this.#heldBy(from).delete(partition);
+    if (from !== noWorkerIndex) this.#heldBy(from).delete(partition);
     this.#heldBy(to).add(partition);
     this.changeCount += 1;
   }
@@ -196,7 +196,7 @@ export class ReplicaAssignment {
     for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
       if (!this.#mayEnter(worker, partition, leaving, rule === 'strict')) continue;
       if (worker === leaving || (rule === 'strict' && this.#exhausted[worker] === 1)) continue;
-      search.from[worker] = noWorker;
+      search.from[worker] = noWorkerIndex;
       search.partition[worker] = partition;
       queue.push(worker);
     }
@@ -248,9 +248,9 @@ export class ReplicaAssignment {
    */
   #isOnPath(worker: number, partition: number, search: Search): boolean {
     let at = worker;
-    while (at !== noWorker) {
+    while (at !== noWorkerIndex) {
       if (search.partition[at] === partition) return true;
-      at = search.from[at] ?? noWorker;
+      at = search.from[at] ?? noWorkerIndex;
     }
     return false;
   }
@@ -262,10 +262,10 @@ export class ReplicaAssignment {
   #applyChain(end: number, leaving: number, search: Search): void {
     let to = end;
     for (;;) {
-      const from = search.from[to] ?? noWorker;
+      const from = search.from[to] ?? noWorkerIndex;
       const partition = search.partition[to] ?? 0;
-      this.replace(partition, from === noWorker ? leaving : from, to);
-      if (from === noWorker) return;
+      this.replace(partition, from === noWorkerIndex ? leaving : from, to);
+      if (from === noWorkerIndex) return;
       to = from;
     }
   }
@@ -282,7 +282,7 @@ export class ReplicaAssignment {
     return partitions;
   }
 
-  #preferenceOf(partition: number): WorkerPreference {
+  #preferenceOf(partition: number): WorkerPreferenceOrder {
     const order = this.preferences[partition];
     assert(order !== undefined, 'unknown partition');
     return order;

@@ -4,14 +4,14 @@
  */
 import type {
   ReplicaIdentity,
-  Member,
+  RingMember,
   PartitionRecord,
   PrimaryIdentity,
   RingRecord,
   WorkerId,
 } from './ring-record.js';
-import { epochsMax } from './epoch-bounds.js';
-import { latestFormat, obsoleteFormatMessage, oldestFormat } from './data-format.js';
+import { maxEpochNumber } from './epoch-bounds.js';
+import { latestDataFormat, obsoleteFormatMessage, oldestDataFormat } from './data-format.js';
 
 /** An invalid persisted ring. The message states the location and what was expected. */
 export class RingJsonError extends Error {
@@ -70,8 +70,8 @@ export function parseRingJson(document: unknown): RingRecord {
   const record: RingRecord = {
     formatVersion,
     clusterId: identifier(fields.clusterId, 'clusterId'),
-    version: parseInteger(fields.version, 'version', 2 * epochsMax),
-    epochCounter: parseInteger(fields.epochCounter, 'epochCounter', 2 * epochsMax),
+    version: parseInteger(fields.version, 'version', 2 * maxEpochNumber),
+    epochCounter: parseInteger(fields.epochCounter, 'epochCounter', 2 * maxEpochNumber),
     partitionCount: parseInteger(fields.partitionCount, 'partitionCount', partitionsMax),
     replicationFactor: parseInteger(fields.replicationFactor, 'replicationFactor', replicasMax),
     members: parseMembers(fields.members),
@@ -93,8 +93,8 @@ function dataFormatOf(document: unknown): number {
   const version = document.formatVersion;
   require(isInteger(version) && version > 0, 'formatVersion is not a positive integer');
   const format = version - documentFormatOffset;
-  if (format < oldestFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the persisted ring'));
-  const isSupported = format <= latestFormat();
+  if (format < oldestDataFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the persisted ring'));
+  const isSupported = format <= latestDataFormat();
   require(isSupported, `a newer release wrote it, in format ${version}: start that release again`);
   return format;
 }
@@ -153,17 +153,17 @@ function workerId(value: unknown, path: string): WorkerId {
   return id;
 }
 
-function parseMembers(value: unknown): Record<WorkerId, Member> {
+function parseMembers(value: unknown): Record<WorkerId, RingMember> {
   require(isObject(value), 'members is not an object');
   const entries = Object.entries(value);
   require(entries.length <= membersMax, `members has more than ${membersMax} entries`);
-  const members: Record<WorkerId, Member> = {};
+  const members: Record<WorkerId, RingMember> = {};
   for (const [id, member] of entries)
     members[workerId(id, 'a member ID')] = parseMember(member, `members.${id.slice(0, 128)}`);
   return members;
 }
 
-function parseMember(value: unknown, path: string): Member {
+function parseMember(value: unknown, path: string): RingMember {
   const fields = parseFields(value, path, ['host', 'peerPort', 'clientPort', 'zone', 'state']);
   const { state } = fields;
   require(state === 'active' || state === 'draining', `${path}.state is neither active nor draining`);

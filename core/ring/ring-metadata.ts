@@ -5,7 +5,7 @@
 import type { LocalStoreId, WorkerId } from './ring-record.js';
 
 /** The latest boot of a local store, and the last durable log position reported for it. */
-export interface KnownLocalStore {
+export interface WorkerDiskRecord {
   id: WorkerId;
   storeId: LocalStoreId;
   bootCount: number;
@@ -26,7 +26,7 @@ export interface RingMetadata {
   epochsAbove: number;
   /** IDs of the deployments (installations) in which this cluster has run, ending with the current one. */
   homes: string[];
-  stores: KnownLocalStore[];
+  stores: WorkerDiskRecord[];
   /**
    * Partitions reinitialized after a confirmed data loss. A disk that was down may still have the lost data.
    */
@@ -60,7 +60,7 @@ export function parseRingMetadata(value: unknown): RingMetadata | null {
   return losses.length > 0 ? { ...metadata, losses } : metadata;
 }
 
-function isKnownStore(value: unknown): value is KnownLocalStore {
+function isKnownStore(value: unknown): value is WorkerDiskRecord {
   if (typeof value !== 'object' || value === null) return false;
   const { id, storeId, runId, bootCount, position } = value as Record<string, unknown>;
   const areStrings = [id, storeId, runId].every((field) => typeof field === 'string');

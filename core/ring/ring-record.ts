@@ -36,7 +36,7 @@ export interface PartitionRecord {
 
 export type MemberState = 'active' | 'draining';
 
-export interface Member {
+export interface RingMember {
   host: string;
   /** TCP port for peer connections. */
   peerPort: number;
@@ -55,7 +55,7 @@ export interface RingRecord {
   epochCounter: number;
   partitionCount: number;
   replicationFactor: number;
-  members: Record<WorkerId, Member>;
+  members: Record<WorkerId, RingMember>;
   partitions: PartitionRecord[];
 }
 
@@ -73,16 +73,16 @@ export function minRollbackVersion({ formatVersion }: RingRecord): string {
 }
 
 /** Returns the number of votes that commit an entry: floor(n/2) + 1 of n voters, including the primary. */
-export function commitQuorum(voterCount: number): number {
+export function commitQuorumSize(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1;
 }
 
 /**
  * Returns the number of voters that must promise a new epoch so that the old primary can no longer commit. It
- * is the smallest number that overlaps every majority: n - `commitQuorum(n)` + 1.
+ * is the smallest number that overlaps every majority: n - `commitQuorumSize(n)` + 1.
  */
-export function fenceQuorum(voterCount: number): number {
-  return voterCount - commitQuorum(voterCount) + 1;
+export function fenceQuorumSize(voterCount: number): number {
+  return voterCount - commitQuorumSize(voterCount) + 1;
 }
 
 /** Returns a string key that identifies one local store of one worker. */
@@ -90,17 +90,17 @@ export function localStoreKey({ id, storeId }: ReplicaIdentity): string {
   return `${id} ${storeId}`;
 }
 
-export function sameIdentity(a: ReplicaIdentity, b: ReplicaIdentity): boolean {
+export function isSameReplicaIdentity(a: ReplicaIdentity, b: ReplicaIdentity): boolean {
   return a.id === b.id && a.storeId === b.storeId;
 }
 
 /** Returns whether the store is a voter or learner of any partition. */
 export function hostsAnyReplica({ partitions }: RingRecord, store: ReplicaIdentity): boolean {
   return partitions.some(
-    ({ voters, learners }) => hasIdentity(voters, store) || hasIdentity(learners, store),
+    ({ voters, learners }) => includesReplica(voters, store) || includesReplica(learners, store),
   );
 }
 
-export function hasIdentity(list: readonly ReplicaIdentity[], wanted: ReplicaIdentity): boolean {
-  return list.some((identity) => sameIdentity(identity, wanted));
+export function includesReplica(list: readonly ReplicaIdentity[], wanted: ReplicaIdentity): boolean {
+  return list.some((identity) => isSameReplicaIdentity(identity, wanted));
 }

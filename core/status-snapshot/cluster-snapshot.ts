@@ -122,7 +122,7 @@ export interface PartitionSnapshot {
 }
 
 /** An operation in progress. */
-export interface OperationSnapshot {
+export interface ActiveOperationSnapshot {
   /**
    * The kind of reconfiguration, or `copy` for a replica rebuild, or `absence` for a dead worker whose
    * replicas are waiting to be rebuilt elsewhere.
@@ -147,7 +147,7 @@ export interface OperationSnapshot {
 }
 
 /** Write statistics for one time slot, across all workers. */
-export interface LatencySlot {
+export interface LatencyTimeSlot {
   /** Index of the time slot: the wall-clock time divided by `LatencySnapshot.slotMs`, rounded down. */
   slot: number;
   writes: number;
@@ -165,7 +165,7 @@ export interface LatencySnapshot {
   /** Number of time slots (intervals of `slotMs` milliseconds) that the latency history retains. */
   slotsMax: number;
   /** In ascending order. Slots without writes may be omitted. */
-  slots: LatencySlot[];
+  slots: LatencyTimeSlot[];
 }
 
 export type Severity = 'info' | 'warning';
@@ -188,7 +188,7 @@ export interface ClusterSnapshot {
   ages: (number | null)[];
   /** One string per partition, in the format of `partition-encoding.ts`. */
   partitions: string[];
-  works: OperationSnapshot[];
+  works: ActiveOperationSnapshot[];
   latency: LatencySnapshot;
   events: EventSnapshot[];
   /** The controller's wall clock time when the snapshot was taken. */

@@ -4,10 +4,10 @@
  * workers.
  */
 import { assert } from '../assert.js';
-import type { LatencySlot } from './cluster-snapshot.js';
+import type { LatencyTimeSlot } from './cluster-snapshot.js';
 
-export const slotMs = 5_000;
-export const slotsMax = 120;
+export const latencySlotMs = 5_000;
+export const maxLatencySlots = 120;
 
 /**
  * Upper bound of the first bucket, in milliseconds. Each further bound is 2^(1/4) times the previous one, so
@@ -20,7 +20,7 @@ export const latencyBucketCount = 74;
 
 /** The counts of one worker for one time slot. */
 export interface LatencySlotCounts {
-  /** Index of the time slot: the wall-clock time divided by `slotMs`, rounded down. */
+  /** Index of the time slot: the wall-clock time divided by `latencySlotMs`, rounded down. */
   slot: number;
   /** Number of requests of any kind that failed with a 5xx status, such as no quorum or unknown outcome. */
   failed: number;
@@ -28,8 +28,8 @@ export interface LatencySlotCounts {
   counts: [bucket: number, writes: number][];
 }
 
-export function timeSlotAt(wallMs: number): number {
-  return Math.floor(wallMs / slotMs);
+export function latencySlotIndexAt(wallMs: number): number {
+  return Math.floor(wallMs / latencySlotMs);
 }
 
 export function latencyBucketIndex(latencyMs: number): number {
@@ -44,9 +44,9 @@ function bucketEndMs(bucket: number): number {
 }
 
 export class LatencyHistory {
-  private readonly slots = new Float64Array(slotsMax).fill(-1);
-  private readonly failures = new Float64Array(slotsMax);
-  private readonly writes = new Float64Array(slotsMax * latencyBucketCount);
+  private readonly slots = new Float64Array(maxLatencySlots).fill(-1);
+  private readonly failures = new Float64Array(maxLatencySlots);
+  private readonly writes = new Float64Array(maxLatencySlots * latencyBucketCount);
 
   acknowledged(wallMs: number, latencyMs: number): void {
     const at = this.rowOf(wallMs) * latencyBucketCount + latencyBucketIndex(latencyMs);
@@ -60,10 +60,10 @@ export class LatencyHistory {
 
   /** Returns the latency counts of the retained time slots whose index is at least `since`, oldest first. */
   from(since: number, wallMs: number): LatencySlotCounts[] {
-    const newest = timeSlotAt(wallMs);
+    const newest = latencySlotIndexAt(wallMs);
     const slots: LatencySlotCounts[] = [];
-    for (let slot = Math.max(since, newest - slotsMax + 1); slot <= newest; slot += 1) {
-      const row = slot % slotsMax;
+    for (let slot = Math.max(since, newest - maxLatencySlots + 1); slot <= newest; slot += 1) {
+      const row = slot % maxLatencySlots;
       if (this.slots[row] !== slot) continue;
       const counts = this.writes.subarray(row * latencyBucketCount, (row + 1) * latencyBucketCount);
       const pairs = [...counts.entries()].filter(([, writes]) => writes > 0);
@@ -73,8 +73,8 @@ export class LatencyHistory {
   }
 
   private rowOf(wallMs: number): number {
-    const slot = timeSlotAt(wallMs);
-    const row = slot % slotsMax;
+    const slot = latencySlotIndexAt(wallMs);
+    const row = slot % maxLatencySlots;
     if (this.slots[row] !== slot) {
       this.slots[row] = slot;
       this.failures[row] = 0;
@@ -85,7 +85,7 @@ export class LatencyHistory {
 }
 
 /** Merges the counts of several workers for one slot, and computes the quantiles. */
-export function mergeLatencySlots(slot: number, parts: readonly LatencySlotCounts[]): LatencySlot {
+export function mergeLatencySlots(slot: number, parts: readonly LatencySlotCounts[]): LatencyTimeSlot {
   const totals = new Float64Array(latencyBucketCount);
   let failed = 0;
   let writes = 0;

@@ -18,13 +18,13 @@ const letters: Record<PartitionState, string> = {
 };
 const stateOf = new Map(Object.entries(letters).map(([state, letter]) => [letter, state as PartitionState]));
 
-export function formatPartition(snapshot: PartitionSnapshot): string {
+export function encodePartitionSnapshot(snapshot: PartitionSnapshot): string {
   const { state, moving, epoch, primary, voters, learners } = snapshot;
   const letter = moving ? letters[state].toUpperCase() : letters[state];
   return `${letter}${epoch}:${primary}:${voters.join(',')}:${learners.join(',')}`;
 }
 
-export function parsePartition(text: string): PartitionSnapshot {
+export function decodePartitionSnapshot(text: string): PartitionSnapshot {
   const letter = text.slice(0, 1);
   const [epoch, primary, voters = '', learners = ''] = text.slice(1).split(':');
   return {

@@ -7,9 +7,9 @@ import type {
   ClusterSummary,
   ClusterSnapshot,
   EventSnapshot,
-  LatencySlot,
+  LatencyTimeSlot,
   WorkerSnapshot,
-  OperationSnapshot,
+  ActiveOperationSnapshot,
 } from './cluster-snapshot.js';
 
 export interface SnapshotDelta {
@@ -17,13 +17,13 @@ export interface SnapshotDelta {
   head?: ClusterSummary;
   workers?: WorkerSnapshot[];
   ages?: (number | null)[];
-  works?: OperationSnapshot[];
+  works?: ActiveOperationSnapshot[];
   /** The new partition count, and the changed partitions by number. */
   partitions?: { count: number; changed: Record<string, string> };
   /**
    * Changes to the latency history: the index of the oldest time slot to retain, and the changed time slots.
    */
-  latency?: { slotMs: number; slotsMax: number; first: number; changed: LatencySlot[] };
+  latency?: { slotMs: number; slotsMax: number; first: number; changed: LatencyTimeSlot[] };
   /** The ID of the first retained event, and the new events. */
   events?: { first: number; added: EventSnapshot[] };
 }

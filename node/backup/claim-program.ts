@@ -10,11 +10,11 @@ import {
 } from '../../platform/configuration/shared-settings.js';
 import { logSettings } from '../../platform/configuration/observability-settings.js';
 import { integerSetting, stringSetting } from '../../platform/configuration/setting.js';
-import { listenOn } from '../../platform/listen.js';
+import { listenOnAddress } from '../../platform/listen.js';
 import { createLogger, createLogCounts } from '../../platform/logger.js';
 import { exitOnUncaughtError, readSettings, stopOnSignals } from '../../platform/process-lifecycle.js';
 import { watchKeyFile } from '../../platform/stream/key-file.js';
-import { createPvcServer } from '../../backup/targets/pvc-server.js';
+import { createBackupFileServer } from '../../backup/targets/pvc-server.js';
 import { DirectoryTarget } from '../../backup/targets/directory-target.js';
 
 const settings = {
@@ -44,8 +44,8 @@ const { values } = readSettings(program, settings, validateClusterKeySettings);
 const { folder, host, logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: 'volume' }, counts: createLogCounts() });
 exitOnUncaughtError(logger);
-const server = createPvcServer(new DirectoryTarget(folder), watchKeyFile(values.clusterKeyFile, logger));
-const port = await listenOn(server, host, values.port);
+const server = createBackupFileServer(new DirectoryTarget(folder), watchKeyFile(values.clusterKeyFile, logger));
+const port = await listenOnAddress(server, host, values.port);
 logger.info('serving backup volume', { directory: folder, host, port });
 // When the cluster is deleted, this pod terminates with the workers, which still write a final restore point.
 stopOnSignals(() => setTimeout(() => process.exit(0), shutdownDelayMs));

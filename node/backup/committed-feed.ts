@@ -4,7 +4,7 @@
  * Log compaction waits for this reader only up to a limit, so entries can be gone by the next poll.
  */
 import type { Entry } from '../../core/protocol/wire/entry.js';
-import type { LogRangeOutcome, LogRangeRead } from '../../core/protocol/messages/history-message.js';
+import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../core/protocol/messages/history-message.js';
 import { retainLogAfterCursor } from '../../core/replication/state/archive-cursors.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { packEntryGroups } from '../storage/entry-batch.js';
@@ -13,10 +13,10 @@ import { packEntryGroups } from '../storage/entry-batch.js';
 export interface CommittedEntrySource {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
-  readHistory(partition: number, read: LogRangeRead, done: (outcome: LogRangeOutcome) => void): void;
+  readHistory(partition: number, read: LogRangeReadRequest, done: (outcome: LogRangeReadOutcome) => void): void;
 }
 
-export interface CommittedFeedOptions {
+export interface CommittedEntryFeedOptions {
   replicas: CommittedEntrySource;
   send: (packed: Uint8Array) => void;
   /**
@@ -56,7 +56,7 @@ const maxReadBytes = 512 * 1024;
 /** Maximum number of bytes sent to the child process that it has not yet acknowledged. */
 const maxInFlightBytes = 8 * 1024 * 1024;
 
-export class CommittedFeed {
+export class CommittedEntryFeed {
   private readonly followed = new Map<number, FollowedPartition>();
   private inFlightBytes = 0;
   /**
@@ -68,7 +68,7 @@ export class CommittedFeed {
   private pendingBytes = 0;
   private readsInFlight = 0;
 
-  constructor(private readonly options: CommittedFeedOptions) {}
+  constructor(private readonly options: CommittedEntryFeedOptions) {}
 
   follow(partition: number, afterSeq: number): void {
     this.unfollow(partition);
@@ -137,7 +137,7 @@ export class CommittedFeed {
     });
   }
 
-  private entriesToSend(partition: number, fromSeq: number, outcome: LogRangeOutcome): readonly Entry[] {
+  private entriesToSend(partition: number, fromSeq: number, outcome: LogRangeReadOutcome): readonly Entry[] {
     if (outcome.type === 'notApplied' && outcome.reason === 'overloaded') return [];
     const entries = outcome.type === 'found' ? outcome.entries : [];
     const firstSeq = entries[0]?.seq ?? null;

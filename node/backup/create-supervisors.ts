@@ -7,7 +7,7 @@ import type { LocalStore } from '../storage/open-local-store.js';
 import { KeyRestoreSupervisor } from './restore/key-restore-supervisor.js';
 import { LocalStoreRestorer } from './restore/store-restorer.js';
 import { BackupSupervisor } from './snapshot/backup-supervisor.js';
-import type { BackupReplicas } from './snapshot/backup-session.js';
+import type { BackupReplicaSource } from './snapshot/backup-session.js';
 import { LogArchiveSupervisor } from './log/log-archive-supervisor.js';
 
 export interface BackupHandlerOptions {
@@ -16,7 +16,7 @@ export interface BackupHandlerOptions {
   logger: Logger;
   tablePath: string;
   controllers: ControllerConnections;
-  worker: () => BackupReplicas;
+  worker: () => BackupReplicaSource;
 }
 
 /** Creates the handlers for backup and log archive commands. Their child processes exit with the worker. */

@@ -3,8 +3,8 @@
  * Applying them brings all partitions of the backup to the same point in time. The entries are stored
  * decoded, in SQLite tables, so that later releases can read them.
  */
-import { entryChanges, entryResult } from '../../core/protocol/wire/entry-changes.js';
-import { entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
+import { decodeLogEntryChanges, readEntryTransactionResult } from '../../core/protocol/wire/entry-changes.js';
+import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
 import { DataFileBuilder, type CompressedBackupFile } from './data-file-builder.js';
 
 /** The log positions of a partition after `afterSeq`, up to and including `throughSeq`. */
@@ -14,7 +14,7 @@ interface Range {
   throughSeq: number;
 }
 
-export class TailFile {
+export class LogTailFileBuilder {
   private readonly file;
   private readonly ranges = new Map<number, Range[]>();
   private readonly insertChange;
@@ -61,14 +61,14 @@ export class TailFile {
 
   private addEntry(partition: number, entry: Entry): void {
     const { epoch, seq } = entry;
-    const { logTime, idempotencyKey, created, digest, kind } = entryContent(entry);
-    for (const change of entryChanges(entry)) {
+    const { logTime, idempotencyKey, created, digest, kind } = decodeEntryContent(entry);
+    for (const change of decodeLogEntryChanges(entry)) {
       const { key, contentType, value } = change;
       this.insertChange.run(partition, epoch, seq, logTime, change.kind, key, contentType, value);
       this.file.countRow(key.length + value.length);
     }
     if (idempotencyKey === '') return;
-    const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
+    const result = isMultiKeyEntry(entry) ? readEntryTransactionResult(entry) : null;
     const recordKind = kind === 'delete' ? 'delete' : 'put';
     const columns = [idempotencyKey, recordKind, created ? 1 : 0, digest, logTime, result];
     this.insertIdempotencyRecord.run(partition, seq, epoch, ...columns);

@@ -5,21 +5,21 @@
 import { constants, setPriority } from 'node:os';
 import { fork } from 'node:child_process';
 import path from 'node:path';
-import { sanitizeReason } from '../../core/backup/backup-message.js';
+import { sanitizeFailureReason } from '../../core/backup/backup-message.js';
 
 /** A running child process. */
-export interface BackupChild<ToChild> {
+export interface BackupChildProcess<ToChild> {
   /** Sends a message, or drops it if the child has exited. */
   send(message: ToChild): void;
   /** Terminates the child. No callback is called afterwards. */
   end(): void;
 }
 
-/** Starts a child process with typed messages. See {@link startChild} for the callbacks. */
-export type StartChild<ToChild, FromChild> = (
+/** Starts a child process with typed messages. See {@link forkChildProcess} for the callbacks. */
+export type ChildProcessStarter<ToChild, FromChild> = (
   onMessage: (message: FromChild) => void,
   onExit: (reason: string) => void,
-) => BackupChild<ToChild>;
+) => BackupChildProcess<ToChild>;
 
 export type ChildProcessRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
 
@@ -46,11 +46,11 @@ const roleSettings: Record<ChildProcessRole, RoleSettings> = {
  * @param onMessage - Receives the child's messages.
  * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
  */
-export function startChild(
+export function forkChildProcess(
   role: ChildProcessRole,
   onMessage: (message: unknown) => void,
   onExit: (reason: string) => void,
-): BackupChild<object> {
+): BackupChildProcess<object> {
   const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
   const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
     execArgv,
@@ -62,7 +62,7 @@ export function startChild(
   const reportExit = (reason: string) => {
     if (!isActive) return;
     isActive = false;
-    onExit(sanitizeReason(reason));
+    onExit(sanitizeFailureReason(reason));
   };
   child.on('message', (message) => {
     if (isActive) onMessage(message);
@@ -80,9 +80,9 @@ export function startChild(
   };
 }
 
-/** Returns a {@link StartChild} for a role whose child process sends messages of type `FromChild`. */
-export function createChildProcessStarter<FromChild>(role: ChildProcessRole): StartChild<object, FromChild> {
-  return (onMessage, onExit) => startChild(role, (message) => onMessage(message as FromChild), onExit);
+/** Returns a {@link ChildProcessStarter} for a role whose child process sends messages of type `FromChild`. */
+export function createChildProcessStarter<FromChild>(role: ChildProcessRole): ChildProcessStarter<object, FromChild> {
+  return (onMessage, onExit) => forkChildProcess(role, (message) => onMessage(message as FromChild), onExit);
 }
 
 /**

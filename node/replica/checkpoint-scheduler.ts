@@ -2,7 +2,7 @@
  * Schedules table checkpoints, which allow the log to be compacted. One runs every few seconds if entries
  * were applied since the last.
  */
-import type { AppliedPosition, Clock, Table } from '../ports.js';
+import type { AppliedPosition, Clock, KeyValueTable } from '../ports.js';
 
 const intervalMs = 2_000;
 
@@ -13,7 +13,7 @@ export class CheckpointScheduler {
   private isNeeded = false;
 
   constructor(
-    private readonly table: Table,
+    private readonly table: KeyValueTable,
     private readonly clock: Clock,
     private readonly done: (positions: AppliedPosition[]) => void,
   ) {}

@@ -4,8 +4,8 @@
  * one transaction.
  */
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
-import type { LogCommand, LogResult } from '../../core/protocol/messages/log-command.js';
-import type { Effect } from '../../core/replication/state/effect.js';
+import type { LogWriterCommand, LogWriterResult } from '../../core/protocol/messages/log-command.js';
+import type { ReplicaEffect } from '../../core/replication/state/effect.js';
 import type { WorkerOptions } from '../ports.js';
 
 export interface EffectHandlers {
@@ -19,15 +19,15 @@ export interface EffectHandlers {
 }
 
 type DiskEffect = Exclude<
-  Effect,
+  ReplicaEffect,
   { type: 'log' | 'send' | 'answer' | 'report' | 'flush' | 'connect' | 'note' | 'stop' }
 >;
 
 export class EffectRunner {
-  private queue: Effect[] = [];
+  private queue: ReplicaEffect[] = [];
   private running = false;
-  private commands: LogCommand[] = [];
-  private commandsDone: ((result: LogResult) => void)[] = [];
+  private commands: LogWriterCommand[] = [];
+  private commandsDone: ((result: LogWriterResult) => void)[] = [];
   /** True once the worker has stopped. No further effects are executed. */
   ended = false;
 
@@ -40,7 +40,7 @@ export class EffectRunner {
    * Executes the state machine's side effects in order, and returns true. A call from within an effect only
    * queues the new effects behind the remaining ones, and returns false.
    */
-  run(effects: Effect[]): boolean {
+  run(effects: ReplicaEffect[]): boolean {
     if (this.running) {
       for (const effect of effects) this.queue.push(effect);
       return false;
@@ -70,7 +70,7 @@ export class EffectRunner {
     });
   }
 
-  private execute(effect: Effect): void {
+  private execute(effect: ReplicaEffect): void {
     const { options } = this;
     switch (effect.type) {
       case 'log':

@@ -1,10 +1,10 @@
 /** Reads the idempotency record of a write from the table. */
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
-import { scopedRecordId } from '../../core/protocol/model/idempotency.js';
+import { buildIdempotencyRecordId } from '../../core/protocol/model/idempotency.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { IdempotencyLookup } from '../../core/replication/primary/idempotency.js';
-import type { Table } from '../ports.js';
+import type { KeyValueTable } from '../ports.js';
 
 /** Reusable buffer for hashing small inputs in one call, which is cheaper than creating a hash object. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
@@ -25,7 +25,7 @@ function sha256(text: string, bytes: Uint8Array = noBytes): string {
  * key, from which the ID is derived.
  */
 export function idempotencyRecordIdOf(operation: WriteOperation): string {
-  return scopedRecordId(operation, sha256);
+  return buildIdempotencyRecordId(operation, sha256);
 }
 
 /**
@@ -35,7 +35,7 @@ export function idempotencyRecordIdOf(operation: WriteOperation): string {
  * @returns Null if the write has no idempotency key.
  */
 export function lookUpIdempotency(
-  table: Pick<Table, 'getIdempotencyRecord'>,
+  table: Pick<KeyValueTable, 'getIdempotencyRecord'>,
   partition: number,
   operation: WriteOperation,
 ): IdempotencyLookup | null {

@@ -7,21 +7,21 @@ import type { ReadOperation, Row, Version, WriteOperation } from '../../core/pro
 import { findKeyChange } from '../../core/protocol/wire/entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
-import { claimKey, claimRecordRange } from '../../core/protocol/model/queue.js';
+import { jobClaimRecordKey, claimRecordRange } from '../../core/protocol/model/queue.js';
 import { keysToAttachDependent, dependentsMarkerKey } from '../../core/protocol/model/dependent-keys.js';
 import {
-  keysOfJobOperation,
-  observedKeys,
+  keysReadByJobOperation,
+  transactionReadSet,
   transactionKeys,
   tryDecodeTransaction,
   type Transaction,
 } from '../../core/protocol/model/transaction.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import type { ReplicaMachine } from '../../core/replication/replica-machine.js';
-import type { StoredRows } from '../../core/replication/primary/transactions.js';
+import type { ReplicaStateMachine } from '../../core/replication/replica-machine.js';
+import type { StoredRowsByKey } from '../../core/replication/primary/transactions.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
-import type { Table } from '../ports.js';
-import { attemptsKey } from '../../core/protocol/model/job-records.js';
+import type { KeyValueTable } from '../ports.js';
+import { jobAttemptCountKey } from '../../core/protocol/model/job-records.js';
 
 /**
  * Maximum total size of the stored values that one client transaction may load, in bytes. They are loaded
@@ -38,8 +38,8 @@ export class KeyLookup {
   private readonly queues: QueueLookup;
 
   constructor(
-    private readonly table: Table,
-    private readonly machine: ReplicaMachine,
+    private readonly table: KeyValueTable,
+    private readonly machine: ReplicaStateMachine,
     /** Called when a row fails its checksum. */
     private readonly foundCorruption: (partition: number) => void,
   ) {
@@ -112,7 +112,7 @@ export class KeyLookup {
    * @returns Null if the transaction is malformed or has keys of other partitions. `long` if the search for
    *   an unclaimed job reached its limit, in which case a retry continues it.
    */
-  transactionRows(partition: number, operation: WriteOperation): StoredRows | null | 'corrupt' | 'long' {
+  transactionRows(partition: number, operation: WriteOperation): StoredRowsByKey | null | 'corrupt' | 'long' {
     const transaction = tryDecodeTransaction(operation);
     const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
     if (transaction === null) return null;
@@ -139,7 +139,7 @@ export class KeyLookup {
     for (const [name, marker] of markers) rows.set(name, marker);
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
     // The expiry record of a dependent key references its owner, which the transaction may be deleting.
-    for (const key of observedKeys(transaction).map(expiryRecordKey)) {
+    for (const key of transactionReadSet(transaction).map(expiryRecordKey)) {
       const row = rows.get(toKeyString(key)) ?? this.rowInTable(partition, key);
       if (row === 'corrupt') return row;
       rows.set(toKeyString(key), row);
@@ -220,10 +220,10 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
   const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
   const reading = operations.filter(isRead);
   const ownKeys = [...conditions, ...reading].map(({ key }) => key);
-  const expiryKeys = reading.flatMap(({ key }) => [expiryRecordKey(key), claimKey(key)]);
+  const expiryKeys = reading.flatMap(({ key }) => [expiryRecordKey(key), jobClaimRecordKey(key)]);
   const ties = operations.filter(({ type }) => type === 'tie');
   const owners = ties.flatMap(({ key, value }) => keysToAttachDependent(key, value));
-  const jobRecords = operations.flatMap(keysOfJobOperation);
+  const jobRecords = operations.flatMap(keysReadByJobOperation);
   return new Set([...ownKeys, ...expiryKeys, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString));
 }
 
@@ -246,8 +246,8 @@ const readDefaults = { isReverse: false, bytesMax: Infinity, consistency: 'linea
  */
 class QueueLookup {
   constructor(
-    private readonly table: Table,
-    private readonly machine: ReplicaMachine,
+    private readonly table: KeyValueTable,
+    private readonly machine: ReplicaStateMachine,
   ) {}
 
   /**
@@ -262,7 +262,7 @@ class QueueLookup {
       const found = this.find(partition, key);
       if (found !== 'found') return found;
       const job = this.machine.queues.first(partition, key);
-      if (job !== null) keys.push(job, expiryRecordKey(job), claimKey(job), attemptsKey(job));
+      if (job !== null) keys.push(job, expiryRecordKey(job), jobClaimRecordKey(job), jobAttemptCountKey(job));
     }
     return keys;
   }

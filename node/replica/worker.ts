@@ -4,21 +4,21 @@
  */
 import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
-import type { PeerBoot } from '../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../core/protocol/messages/log-command.js';
 import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
-import type { LogRangeRead } from '../../core/protocol/messages/history-message.js';
-import type { RangeRead } from '../../core/protocol/messages/range-read.js';
-import { quarantineTotals, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
+import type { LogRangeReadRequest } from '../../core/protocol/messages/history-message.js';
+import type { PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
+import { sumQuarantinedStores, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
 import { encodeTransactionResult } from '../../core/protocol/model/transaction.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { ClockReading } from '../../core/replication/state/replica-context.js';
 import type { DiskSpace } from '../../core/replication/state/disk-pressure.js';
-import type { Effect, ReadCallback, WriteCallback } from '../../core/replication/state/effect.js';
-import { ReplicaMachine } from '../../core/replication/replica-machine.js';
+import type { ReplicaEffect, ReadCallback, WriteCallback } from '../../core/replication/state/effect.js';
+import { ReplicaStateMachine } from '../../core/replication/replica-machine.js';
 import type { StoredWriteState } from '../../core/replication/primary/writes.js';
-import { hasLease, isServing } from '../../core/replication/primary/read-lease.js';
+import { hasReadLease, isServingPrimary } from '../../core/replication/primary/read-lease.js';
 import { ReplicaStats } from '../../core/replication/state/replica-stats.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { isRuleEnabled } from '../../core/safety-rules.js';
@@ -26,13 +26,13 @@ import { CheckpointScheduler } from './checkpoint-scheduler.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
 import { lookUpIdempotency } from './idempotency-lookup.js';
-import type { LocalReplicas, WorkerInbox, WorkerOptions } from '../ports.js';
+import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { TransactionMemoryBudget } from './transaction-memory-budget.js';
-import type { ChangesCallback, LogRangeCallback } from '../../core/replication/primary/change-feed-reads.js';
-import type { RangeCallback } from '../../core/replication/primary/range-reads.js';
-import { notApplied } from '../../core/replication/primary/admission.js';
+import type { ChangeFeedReadCallback, LogRangeReadCallback } from '../../core/replication/primary/change-feed-reads.js';
+import type { RangeReadCallback } from '../../core/replication/primary/range-reads.js';
+import { notAppliedOutcome } from '../../core/replication/primary/admission.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -45,14 +45,14 @@ const tooLarge: WriteOutcome = {
  * Rejection of a transaction when the memory budget for large values is exhausted. The coordinator retries it
  * until the request's deadline.
  */
-const tooManyValues = notApplied('unavailable', 'too many transactions are reading large values');
+const tooManyValues = notAppliedOutcome('unavailable', 'too many transactions are reading large values');
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
   reason: 'the idempotency key was used before, and the values that the transaction needs are too large',
 };
 
-export class Worker implements WorkerInbox, LocalReplicas {
-  private readonly machine: ReplicaMachine;
+export class Worker implements WorkerNetworkHandlers, LocalReplicas {
+  private readonly machine: ReplicaStateMachine;
   private readonly effects: EffectRunner;
   private readonly lookup: KeyLookup;
   private readonly largeReads: EventLoopBudget;
@@ -68,7 +68,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
 
   constructor(private readonly options: WorkerOptions) {
     this.stats = new ReplicaStats(options.timesWrites ?? true);
-    this.machine = new ReplicaMachine({
+    this.machine = new ReplicaStateMachine({
       ...options,
       stats: this.stats,
       position: () => options.log.position,
@@ -150,7 +150,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     const { context } = this.machine;
     return this.inspect().filter((replica) => {
       const { leader } = replica;
-      return leader !== null && isServing(replica) && hasLease(context, replica, leader);
+      return leader !== null && isServingPrimary(replica) && hasReadLease(context, replica, leader);
     }).length;
   }
 
@@ -175,7 +175,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * directory.
    */
   get quarantine(): QuarantineTotals {
-    return quarantineTotals(this.machine.context.diskPressure.quarantined);
+    return sumQuarantinedStores(this.machine.context.diskPressure.quarantined);
   }
 
   diskMeasured(space: DiskSpace): void {
@@ -190,7 +190,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
    * Returns what this worker has recorded about the most recent process start of a peer, or null if there is
    * no record. `storeId` selects one of the peer's local stores, and defaults to the one seen last.
    */
-  recordedBoot(peer: WorkerId, storeId = ''): PeerBoot | null {
+  recordedBoot(peer: WorkerId, storeId = ''): PeerBootRecord | null {
     const { peerBoots } = this.machine.context;
     return (storeId === '' ? peerBoots.latest(peer) : peerBoots.of(peer, storeId)) ?? null;
   }
@@ -244,7 +244,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.read(this.readClocks(), partition, epoch, operation, row, done));
   }
 
-  readRange(partition: number, epoch: number, read: RangeRead, done: RangeCallback): void {
+  readRange(partition: number, epoch: number, read: PartitionRangeRead, done: RangeReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     const table = this.options.table.readRange(partition, read);
     if (table === 'corrupt') {
@@ -254,12 +254,12 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.readRange(this.readClocks(), partition, epoch, read, table, done));
   }
 
-  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangesCallback): void {
+  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangeFeedReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readChanges(this.readClocks(), partition, epoch, read, done));
   }
 
-  readHistory(partition: number, read: LogRangeRead, done: LogRangeCallback): void {
+  readHistory(partition: number, read: LogRangeReadRequest, done: LogRangeReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readPast(this.readClocks(), partition, read, done));
   }
@@ -280,7 +280,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     this.run(this.machine.foundCorruption(this.readClocks(), partition));
   }
 
-  peerConnected(peer: PeerBoot): void {
+  peerConnected(peer: PeerBootRecord): void {
     this.run(this.machine.peerConnected(this.readClocks(), peer));
   }
 
@@ -341,7 +341,7 @@ export class Worker implements WorkerInbox, LocalReplicas {
     return this.clockReading;
   }
 
-  private run(effects: Effect[]): void {
+  private run(effects: ReplicaEffect[]): void {
     if (!this.effects.run(effects)) return;
     if (this.stats.isAnswering) this.stats.recordResponses(this.options.clock.now());
     this.notifyRingChange();
@@ -355,13 +355,13 @@ export class Worker implements WorkerInbox, LocalReplicas {
   }
 }
 
-const corrupt = notApplied('moved', 'a row of this replica is corrupt');
-const malformed = notApplied('unavailable', 'the transaction is malformed');
+const corrupt = notAppliedOutcome('moved', 'a row of this replica is corrupt');
+const malformed = notAppliedOutcome('unavailable', 'the transaction is malformed');
 /**
  * The rejection of a claim request when the search through the queue reached its read limit before it found
  * an unclaimed job. A retry continues the search where it stopped.
  */
-const longQueue = notApplied(
+const longQueue = notAppliedOutcome(
   'unavailable',
   'the queue has many claimed jobs, and the search for an unclaimed one has not finished',
 );
@@ -369,5 +369,5 @@ const longQueue = notApplied(
  * The outcome returned for all requests after the worker has been stopped, when its database files may be
  * closed.
  */
-const shuttingDown = notApplied('unavailable', 'this worker is shutting down');
+const shuttingDown = notAppliedOutcome('unavailable', 'this worker is shutting down');
 const notEmpty = { failed: 'The worker already has a ring or data.', found: null, made: null };

@@ -4,16 +4,16 @@
 import { BucketHistogram, latencyBuckets } from '../../core/histogram.js';
 import type { NotAppliedReason } from '../../core/protocol/model/operation.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
-import type { CoordinatorCounts } from '../cluster/coordinator/coordinator-options.js';
+import type { CoordinatorRequestStats } from '../cluster/coordinator/coordinator-options.js';
 import {
   requestMethods,
   requestMetrics,
   statusCodeClasses,
-  type failureReasons,
+  type requestFailureReasons,
 } from '../telemetry/metrics/worker-metrics.js';
 import type { StoreFailure } from '../service/store-operations.js';
 
-type FailureReason = (typeof failureReasons)[number];
+type FailureReason = (typeof requestFailureReasons)[number];
 
 /**
  * The metric label for each reason for which the store does not apply a request. Null marks a client error,
@@ -97,7 +97,7 @@ export class ApiMetrics {
 /** Registers the coordinator's counters as metrics. */
 export function registerGatewayMetrics(
   metrics: Metrics,
-  gateway: { counts: CoordinatorCounts; watchCount: number },
+  gateway: { counts: CoordinatorRequestStats; watchCount: number },
 ): void {
   const { counts } = gateway;
   metrics.gauge(requestMetrics.watches, () => gateway.watchCount);

@@ -6,14 +6,14 @@ import type { Limits } from '../../core/limits.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import { systemTimers, type Clock } from '../../platform/time/clock.js';
 import { OriginGuard, type AllowedOrigins } from '../../platform/http/origin-guard.js';
-import { LoopbackBypass } from '../../platform/http/loopback-bypass.js';
-import type { Probes } from '../../platform/http/probe-routes.js';
+import { LoopbackAuthBypass } from '../../platform/http/loopback-bypass.js';
+import type { HealthProbes } from '../../platform/http/probe-routes.js';
 import { RequestErrorBoundary } from '../../platform/http/request-error-boundary.js';
 import type { Logger } from '../../platform/logger.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import type { RequestAuthorizer } from './auth/authorizer.js';
 import { ApiMetrics } from './api-metrics.js';
-import { dataRoutes, ServedRoutes, type DataRoute } from './data-routes.js';
+import { dataRoutes, DataRouteTable, type DataRoute } from './data-routes.js';
 import { withFailStop } from './fail-stop-backend.js';
 import { requestMetrics } from '../telemetry/metrics/worker-metrics.js';
 import { defaultHttpLimits, type HttpLimits } from './server/limits.js';
@@ -21,7 +21,7 @@ import { ClientTls } from './server/client-tls.js';
 import { HttpServer } from './server/server.js';
 import type { KvBackend, Timers } from '../ports.js';
 import { KvService } from '../service/kv-service.js';
-import { FailureLog } from './request-id.js';
+import { FailedRequestLog } from './request-id.js';
 import { createStatusApp } from './routes/status-routes.js';
 import type { StatusProviders } from '../telemetry/status/status-view.js';
 
@@ -29,7 +29,7 @@ export interface ApiOptions extends AllowedOrigins {
   workerId: string;
   store: KvBackend;
   statusProviders: StatusProviders;
-  probes: Probes;
+  probes: HealthProbes;
   limits: Limits;
   clock: Clock;
   /** The timers that end long polls and other waiting requests. Defaults to the system's timers. */
@@ -44,7 +44,7 @@ export interface ApiOptions extends AllowedOrigins {
   /** Client TLS settings. Defaults to plaintext only. */
   tls?: ClientTls;
   /** Lets clients that connect through the loopback address skip authentication. Disabled by default. */
-  loopbackBypass?: LoopbackBypass;
+  loopbackBypass?: LoopbackAuthBypass;
   /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
   routes?: readonly DataRoute[];
   /** Overrides for the default connection limits and timeouts. */
@@ -80,17 +80,17 @@ export function createApi(options: ApiOptions): Api {
   const { limits, clock, logger, metrics, latency, authorizer = null, timers = systemTimers } = options;
   const faults = new RequestErrorBoundary(logger, metrics);
   const store = withFailStop(options.store, (error) => faults.fatal(error));
-  const { tls = new ClientTls('none', null, null), loopbackBypass = new LoopbackBypass(false) } = options;
+  const { tls = new ClientTls('none', null, null), loopbackBypass = new LoopbackAuthBypass(false) } = options;
   const guard = new OriginGuard(options);
   const httpLimits = { ...defaultHttpLimits, ...options.httpLimits };
   const droppedConnections = metrics.counter(requestMetrics.droppedConnections);
   let lastConnectionWarningAt = -Infinity;
-  const failures = new FailureLog(logger, clock);
+  const failures = new FailedRequestLog(logger, clock);
   const requests = new ApiMetrics(metrics);
   const service = new KvService({ store, limits, clock, timers, latency, authorizer, metrics: requests });
   const shared = { faults, guard, authorizer, loopbackBypass };
   const http = new HttpServer({
-    routes: new ServedRoutes(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
+    routes: new DataRouteTable(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
     service,
     onRejected: (method, status) => requests.count(method, status),
     fallbackHandler: createStatusApp({ ...options, ...shared, service, maxKeyBytes: limits.maxKeyBytes }),

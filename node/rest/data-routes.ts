@@ -15,10 +15,10 @@ import {
   watchOperations,
 } from './openapi/multi-key-operations.js';
 import { transactionEndpoint } from './routes/transaction-endpoint.js';
-import { keyOperations } from './openapi/key-operations.js';
+import { buildKeyPathItem } from './openapi/key-operations.js';
 import { claimOperations, redriveOperations } from './openapi/queues.js';
 import { keyPathParameter, keyQueryParameter } from './openapi/components.js';
-import { bodyTooLargeError, type Endpoint, type DataServices } from './endpoint.js';
+import { bodyTooLargeError, type Endpoint, type EndpointDependencies } from './endpoint.js';
 import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import { historyEndpoint } from './routes/history-endpoint.js';
@@ -33,10 +33,10 @@ export interface DataRoute {
   path: string;
   /** OpenAPI path item. Its operations define the allowed methods. */
   pathItem: object;
-  endpoint(services: DataServices): Endpoint;
+  endpoint(services: EndpointDependencies): Endpoint;
 }
 
-const keys = ({ service, limits }: DataServices) => new KvEndpoint(service, limits);
+const keys = ({ service, limits }: EndpointDependencies) => new KvEndpoint(service, limits);
 
 export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/batch', pathItem: batchOperations, endpoint: (services) => new BatchEndpoint(services) },
@@ -47,11 +47,11 @@ export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/watch', pathItem: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
   { path: '/v1/export', pathItem: exportOperations, endpoint: exportEndpoint },
   { path: '/v1/history', pathItem: historyOperations, endpoint: historyEndpoint },
-  { path: '/v1/kv', pathItem: keyOperations(keyQueryParameter, ''), endpoint: keys },
-  { path: '/v1/kv/{key}', pathItem: keyOperations(keyPathParameter, 'ByPath'), endpoint: keys },
+  { path: '/v1/kv', pathItem: buildKeyPathItem(keyQueryParameter, ''), endpoint: keys },
+  { path: '/v1/kv/{key}', pathItem: buildKeyPathItem(keyPathParameter, 'ByPath'), endpoint: keys },
 ];
 
-export class ServedRoute {
+export class BoundDataRoute {
   /** Value of the `Allow` header. */
   readonly allow: string;
   private readonly methods: readonly string[];
@@ -77,13 +77,13 @@ export class ServedRoute {
   }
 }
 
-export class ServedRoutes {
-  private readonly exactRoutes = new Map<string, ServedRoute>();
-  private readonly prefixRoutes: { path: string; route: ServedRoute }[] = [];
+export class DataRouteTable {
+  private readonly exactRoutes = new Map<string, BoundDataRoute>();
+  private readonly prefixRoutes: { path: string; route: BoundDataRoute }[] = [];
 
-  constructor(routes: readonly DataRoute[], services: DataServices) {
+  constructor(routes: readonly DataRoute[], services: EndpointDependencies) {
     for (const declared of routes) {
-      const route = new ServedRoute(declared, declared.endpoint(services));
+      const route = new BoundDataRoute(declared, declared.endpoint(services));
       const parameterAt = declared.path.indexOf('{');
       if (parameterAt < 0) this.exactRoutes.set(declared.path, route);
       else this.prefixRoutes.push({ path: declared.path.slice(0, parameterAt), route });
@@ -91,7 +91,7 @@ export class ServedRoutes {
   }
 
   /** Returns the route for a path, or null if it is not a data route. */
-  find(path: string): ServedRoute | null {
+  find(path: string): BoundDataRoute | null {
     for (const prefixRoute of this.prefixRoutes)
       if (path.startsWith(prefixRoute.path)) return prefixRoute.route;
     return this.exactRoutes.get(path) ?? null;

@@ -7,12 +7,12 @@ import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import type { Limits } from '../../core/limits.js';
 import type { Clock } from '../../platform/time/clock.js';
-import type { Command, ResultOf } from '../service/commands.js';
+import type { Command, CommandResultOf } from '../service/commands.js';
 import type { KvService } from '../service/kv-service.js';
 import type { ApiMetrics } from './api-metrics.js';
 
 /** The dependencies of endpoints. They have no access to the store except through the service. */
-export interface DataServices {
+export interface EndpointDependencies {
   service: KvService;
   limits: Limits;
   clock: Clock;
@@ -53,11 +53,11 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
  * @param accept - Parses the request into a command.
  * @param format - Converts the command's result into a response.
  */
-export function commandEndpoint<C extends Command>(
+export function defineCommandEndpoint<C extends Command>(
   accept: Endpoint<C>['accept'],
-  format: (command: C, result: ResultOf<C>, services: DataServices) => HttpResponse,
+  format: (command: C, result: CommandResultOf<C>, services: EndpointDependencies) => HttpResponse,
 ) {
-  return (services: DataServices): Endpoint<C> => ({
+  return (services: EndpointDependencies): Endpoint<C> => ({
     executesCommands: true,
     bodyBytesMax: 0,
     accept,

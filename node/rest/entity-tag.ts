@@ -6,7 +6,7 @@
 import { KvorumError } from '../../core/errors.js';
 import type { Precondition, Version } from '../../core/protocol/model/operation.js';
 import { parseVersion, type VersionList } from '../service/versions.js';
-import { unconditional } from '../service/write.js';
+import { noWriteCondition } from '../service/write.js';
 
 /** Maximum number of tags per header, limited by the peer protocol. */
 const tagsMax = 256;
@@ -46,5 +46,5 @@ export function parseWritePrecondition(ifMatch: string | null, ifNoneMatch: stri
   if (ifMatch !== null) return { type: 'ifMatch', ...parseEntityTagCondition('If-Match', ifMatch) };
   if (ifNoneMatch !== null)
     return { type: 'ifNoneMatch', ...parseEntityTagCondition('If-None-Match', ifNoneMatch) };
-  return unconditional;
+  return noWriteCondition;
 }

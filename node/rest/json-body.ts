@@ -1,6 +1,6 @@
 /** Decodes JSON request bodies. */
 import { Buffer, isUtf8 } from 'node:buffer';
-import { malformedBody } from '../service/json-fields.js';
+import { malformedBodyError } from '../service/json-fields.js';
 
 /**
  * Maximum nesting depth that is searched for invalid UTF-8. Valid request bodies are never nested this
@@ -15,11 +15,11 @@ const invalidUtf8 = 'the text is not valid UTF-8; send binary values as valueBas
  */
 export function parseJson(body: Uint8Array): unknown {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
-  if (!isUtf8(bytes)) throw malformedBody(invalidFieldOf(bytes), invalidUtf8);
+  if (!isUtf8(bytes)) throw malformedBodyError(invalidFieldOf(bytes), invalidUtf8);
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (error) {
-    throw malformedBody('the body', `the content is not JSON (${(error as Error).message})`);
+    throw malformedBodyError('the body', `the content is not JSON (${(error as Error).message})`);
   }
 }
 

@@ -12,7 +12,7 @@ import { KvorumError } from '../../core/errors.js';
 import { legacyParameters } from '../service/legacy-names.js';
 import { notAppliedError } from '../service/json-fields.js';
 
-export const kvPrefix = '/v1/kv/';
+export const kvPathPrefix = '/v1/kv/';
 
 const noParameters: ReadonlyMap<string, string> = new Map();
 
@@ -69,7 +69,7 @@ export function parseRequestKey(
   path: string,
   parameters: ReadonlyMap<string, string>,
   maxKeyBytes: number,
-  prefix = kvPrefix,
+  prefix = kvPathPrefix,
 ): Buffer {
   const inQuery = parameters.size === 0 ? undefined : parameters.get('key');
   if (path.length >= prefix.length) {
@@ -82,7 +82,7 @@ export function parseRequestKey(
 }
 
 /** Decodes the key that follows `prefix` in a path. Throws `malformed-key`. */
-export function parseKey(path: string, maxKeyBytes: number, prefix = kvPrefix): Buffer {
+export function parseKey(path: string, maxKeyBytes: number, prefix = kvPathPrefix): Buffer {
   const encoded = path.slice(prefix.length);
   if (encoded.length === 0) throw malformedKey('the key is empty');
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');

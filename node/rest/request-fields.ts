@@ -1,7 +1,7 @@
 /** Parses header fields and query parameters that several routes share. */
 import { KvorumError } from '../../core/errors.js';
 import type { RequestHead } from './server/request-head.js';
-import { malformedQuery } from '../service/write.js';
+import { malformedQueryError } from '../service/write.js';
 import type { Consistency } from '../../core/protocol/model/operation.js';
 import { notAppliedError } from '../service/json-fields.js';
 
@@ -37,7 +37,7 @@ export function parseDecimal(text: string): number {
 /** Parses a boolean parameter, which defaults to false. */
 export function parseBooleanParameter(parameters: ReadonlyMap<string, string>, name: string): boolean {
   const text = parameters.get(name) ?? 'false';
-  if (text !== 'true' && text !== 'false') throw malformedQuery(`${name} must be true or false`);
+  if (text !== 'true' && text !== 'false') throw malformedQueryError(`${name} must be true or false`);
   return text === 'true';
 }
 
@@ -45,13 +45,13 @@ export function parseBooleanParameter(parameters: ReadonlyMap<string, string>, n
 export function parseConsistency(parameters: ReadonlyMap<string, string>): Consistency {
   const text = parameters.get('consistency') ?? 'linearizable';
   if (text === 'linearizable' || text === 'eventual') return text;
-  throw malformedQuery('consistency must be linearizable or eventual');
+  throw malformedQueryError('consistency must be linearizable or eventual');
 }
 
 /** Parses the `wait` parameter, given in seconds, and returns milliseconds. */
 export function parseWaitMs(text: string): number {
   const seconds = /^\d{1,2}$/.test(text) ? Number(text) : Infinity;
   if (seconds > waitSecondsMax)
-    throw malformedQuery(`wait must be a whole number of seconds up to ${waitSecondsMax}`);
+    throw malformedQueryError(`wait must be a whole number of seconds up to ${waitSecondsMax}`);
   return seconds * 1_000;
 }

@@ -25,7 +25,7 @@ export function sanitizeRequestId(sent: string | null): string {
   return sent !== null && usable.test(sent) ? sent : '';
 }
 
-export class FailureLog {
+export class FailedRequestLog {
   private since = -Infinity;
   private lines = 0;
   private suppressed = 0;

@@ -4,13 +4,13 @@
  */
 import type { Command } from '../service/commands.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
-import type { RowRequest } from '../service/import/file-importer.js';
+import type { ImportRowRequest } from '../service/import/file-importer.js';
 
 /**
  * A request to import a file, or to write one row of that file. The request for the file references no key,
  * so each row is authorized separately.
  */
-export type ImportRequest = { type: 'import' } | RowRequest;
+export type ImportRequest = { type: 'import' } | ImportRowRequest;
 
 export type StatusRequest =
   /** A request for cluster status, which involves no key. */

@@ -9,7 +9,7 @@ import type { Watch, WatchSink } from '../ports.js';
 import type { Change } from '../cluster/watch/change.js';
 import type { Caller, OperationContext } from './operation.js';
 
-export interface WaitingClaim {
+export interface BlockedClaimRequest {
   queue: Uint8Array;
   waitMs: number;
   caller: Pick<Caller, 'isGone' | 'onRevoked'>;
@@ -21,7 +21,7 @@ export interface WaitingClaim {
   finish(waitedMs: number): void;
 }
 
-interface Waiter extends WaitingClaim {
+interface Waiter extends BlockedClaimRequest {
   startedAt: number;
   attemptedAt: number;
   isAttempting: boolean;
@@ -41,13 +41,13 @@ type Dependencies = Pick<OperationContext, 'store' | 'clock' | 'timers'>;
  */
 const minSweepLength = 64;
 
-export class ClaimWaiters {
+export class BlockedClaimRequests {
   private readonly lists = new Map<string, WaitList>();
 
   constructor(private readonly dependencies: Dependencies) {}
 
   /** Adds a claim request, and retries it until it gets a job, fails or times out. */
-  add(claim: WaitingClaim): void {
+  add(claim: BlockedClaimRequest): void {
     const name = toKeyString(claim.queue);
     let list = this.lists.get(name);
     if (list === undefined) {
@@ -74,7 +74,7 @@ class WaitList implements WatchSink {
     private readonly onEmpty: () => void,
   ) {}
 
-  add(claim: WaitingClaim): void {
+  add(claim: BlockedClaimRequest): void {
     const { clock, timers } = this.dependencies;
     const now = clock.now();
     const waiter: Waiter = {

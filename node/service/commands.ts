@@ -1,40 +1,40 @@
 /** The registry of operations. Each key is the `type` of the operation's command. */
 import type { RequiredPermission } from '../../core/access/permissions.js';
-import type { Operation, HasTypeField } from './operation.js';
-import { enqueue } from './operations/enqueue.js';
-import { batch } from './operations/batch.js';
-import { claim } from './operations/claim.js';
-import { deleteRange } from './operations/delete-range.js';
-import { deleteKey } from './operations/delete.js';
-import { exportKeys } from './operations/export.js';
-import { getVersion } from './operations/get-version.js';
-import { get } from './operations/get.js';
-import { history } from './operations/history.js';
-import { increment } from './operations/increment.js';
-import { list } from './operations/list.js';
-import { put } from './operations/put.js';
-import { redrive } from './operations/redrive.js';
-import { release } from './operations/release.js';
-import { renew } from './operations/renew.js';
-import { transaction } from './operations/transaction.js';
+import type { Operation, TypeTaggedValue } from './operation.js';
+import { enqueueJobOperation } from './operations/enqueue.js';
+import { batchOperation } from './operations/batch.js';
+import { claimJobOperation } from './operations/claim.js';
+import { deleteRangeOperation } from './operations/delete-range.js';
+import { deleteKeyOperation } from './operations/delete.js';
+import { exportKeysOperation } from './operations/export.js';
+import { getVersionOperation } from './operations/get-version.js';
+import { getKeyOperation } from './operations/get.js';
+import { keyHistoryOperation } from './operations/history.js';
+import { incrementKeyOperation } from './operations/increment.js';
+import { listKeysOperation } from './operations/list.js';
+import { putKeyOperation } from './operations/put.js';
+import { redriveJobsOperation } from './operations/redrive.js';
+import { releaseJobOperation } from './operations/release.js';
+import { renewTtlOperation } from './operations/renew.js';
+import { runTransactionOperation } from './operations/transaction.js';
 
 const operations = {
-  enqueue,
-  batch,
-  claim,
-  delete: deleteKey,
-  deleteRange,
-  export: exportKeys,
-  get,
-  getVersion,
-  history,
-  increment,
-  list,
-  put,
-  redrive,
-  release,
-  renew,
-  transaction,
+  enqueue: enqueueJobOperation,
+  batch: batchOperation,
+  claim: claimJobOperation,
+  delete: deleteKeyOperation,
+  deleteRange: deleteRangeOperation,
+  export: exportKeysOperation,
+  get: getKeyOperation,
+  getVersion: getVersionOperation,
+  history: keyHistoryOperation,
+  increment: incrementKeyOperation,
+  list: listKeysOperation,
+  put: putKeyOperation,
+  redrive: redriveJobsOperation,
+  release: releaseJobOperation,
+  renew: renewTtlOperation,
+  transaction: runTransactionOperation,
 };
 
 type Operations = typeof operations;
@@ -42,15 +42,15 @@ type Operations = typeof operations;
 export type Command = Parameters<Operations[keyof Operations]['run']>[0];
 
 /** The result type of a command. */
-export type ResultOf<C extends Command> = Parameters<Parameters<Operations[C['type']]['run']>[3]>[0] &
-  HasTypeField;
+export type CommandResultOf<C extends Command> = Parameters<Parameters<Operations[C['type']]['run']>[3]>[0] &
+  TypeTaggedValue;
 
 /** Returns the operation that implements a command. */
-export function operationFor<C extends Command>(command: C): Operation<C, ResultOf<C>> {
-  return operations[command.type] as Operation<C, ResultOf<C>>;
+export function operationForCommand<C extends Command>(command: C): Operation<C, CommandResultOf<C>> {
+  return operations[command.type] as Operation<C, CommandResultOf<C>>;
 }
 
 /** Returns the permissions that a command requires. */
-export function permissionsOf(command: Command): readonly RequiredPermission[] {
-  return operationFor(command).permissions(command);
+export function permissionsOfCommand(command: Command): readonly RequiredPermission[] {
+  return operationForCommand(command).permissions(command);
 }

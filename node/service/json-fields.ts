@@ -1,7 +1,7 @@
 /** Helpers for the fields of JSON request and response bodies. */
 import { KvorumError, type ErrorCode } from '../../core/errors.js';
 import type { Row, Version } from '../../core/protocol/model/operation.js';
-import { valueFields } from '../../platform/value-fields.js';
+import { toJsonValueFields } from '../../platform/value-fields.js';
 import { formatVersion } from './versions.js';
 
 /** Returns the `expiresIn` field in seconds, or no field if the key has no TTL or it is unknown. */
@@ -17,7 +17,7 @@ export function notAppliedError(code: ErrorCode, problem: string): KvorumError {
 }
 
 /** Returns a `malformed-body` error. `where` is the position of the row, such as `operation 3`. */
-export function malformedBody(where: string, reason: string): KvorumError {
+export function malformedBodyError(where: string, reason: string): KvorumError {
   return notAppliedError('malformed-body', `${where}: ${reason}`);
 }
 
@@ -27,13 +27,13 @@ export function decodeKey(bytes: Uint8Array): string {
 }
 
 /** Returns the `contentType` field, or no field if the value has no content type. */
-export function contentTypeField(contentType: string): { contentType?: string } {
+export function contentTypeToJson(contentType: string): { contentType?: string } {
   return contentType === '' ? {} : { contentType };
 }
 
 /**
  * Returns the fields that describe one version of a key's value: the value, its content type and the version.
  */
-export function storedValueFields(row: Pick<Row, 'value' | 'contentType'>, version: Version): object {
-  return { ...valueFields(row.value), ...contentTypeField(row.contentType), version: formatVersion(version) };
+export function storedValueToJson(row: Pick<Row, 'value' | 'contentType'>, version: Version): object {
+  return { ...toJsonValueFields(row.value), ...contentTypeToJson(row.contentType), version: formatVersion(version) };
 }

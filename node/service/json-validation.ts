@@ -1,6 +1,6 @@
 /** Validates JSON input against zod schemas, with errors that name the row and the field. */
 import * as z from 'zod';
-import { malformedBody } from './json-fields.js';
+import { malformedBodyError } from './json-fields.js';
 
 const shownLength = 60;
 
@@ -37,14 +37,14 @@ export function validateJson<Output>(
   const { path = [], message = '' } = result.error.issues[0] ?? {};
   const rowEnd = path.findLastIndex((step) => typeof step === 'number') + 1;
   const row = rowEnd === 0 ? where : [itemName, ...path.slice(0, rowEnd)].join(' ').trim();
-  throw malformedBody(row, [...path.slice(rowEnd), message].join(' '));
+  throw malformedBodyError(row, [...path.slice(rowEnd), message].join(' '));
 }
 
 /**
  * Returns the schema of an array that has at most `maxItems` items. The length is checked before the items,
  * because zod would otherwise collect an error for each of possibly millions of invalid items.
  */
-export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: number) {
+export function boundedArraySchema<Item extends z.ZodType>(item: Item, maxItems: number) {
   return z.preprocess((input, context) => {
     if (Array.isArray(input) && input.length > maxItems)
       context.addIssue(`has ${input.length} items, but at most ${maxItems} are allowed`);
@@ -53,7 +53,7 @@ export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: numbe
 }
 
 /** Returns the schema of a row whose `op` field selects one of several schemas. */
-export function operationUnion<const Variants extends readonly [Operation, ...Operation[]]>(
+export function operationUnionSchema<const Variants extends readonly [Operation, ...Operation[]]>(
   variants: Variants,
 ) {
   const message = `must be one of ${variants.map(({ shape }) => shape.op.value).join(', ')}`;

@@ -8,13 +8,13 @@ import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import type { KvBackend } from '../ports.js';
-import { ClaimWaiters } from './claim-waiters.js';
-import { operationFor, type Command, type ResultOf } from './commands.js';
+import { BlockedClaimRequests } from './claim-waiters.js';
+import { operationForCommand, type Command, type CommandResultOf } from './commands.js';
 import { FileImporter, type ImportSettings } from './import/file-importer.js';
-import type { Caller, OperationContext, HasTypeField } from './operation.js';
+import type { Caller, OperationContext, TypeTaggedValue } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
-import { resolveWatch, type WatchCommand, type WatchScope } from './watch/watch-command.js';
+import { resolveWatchPositions, type WatchCommand, type WatchScope } from './watch/watch-command.js';
 import type { WriteCallback } from '../../core/replication/state/effect.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
@@ -22,17 +22,17 @@ export interface Authorizer {
   /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
-  check(caller: Caller, request: HasTypeField): void;
+  check(caller: Caller, request: TypeTaggedValue): void;
   /** Returns whether a caller that passed {@link check} also has `permission`. A denial is not audited. */
   permits(caller: Caller, permission: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
   /** Counts the request body against the caller's rate limit, immediately before the request is executed. */
-  start(caller: Caller, request: HasTypeField, bodyBytes: number): void;
+  start(caller: Caller, request: TypeTaggedValue, bodyBytes: number): void;
   /**
    * Writes the audit record of a completed request, and counts its response against the caller's rate limit.
    */
-  complete(caller: Caller, request: HasTypeField, status: number | undefined, responseBytes: number): void;
+  complete(caller: Caller, request: TypeTaggedValue, status: number | undefined, responseBytes: number): void;
 }
 
 export interface ServiceMetrics {
@@ -61,7 +61,7 @@ export interface KvServiceOptions extends Pick<OperationContext, 'limits' | 'clo
 }
 
 /** An operation's result, with the time that a blocking request spent waiting for a change, if any. */
-type Measurable = HasTypeField & { waitedMs?: number };
+type Measurable = TypeTaggedValue & { waitedMs?: number };
 
 export class KvService {
   private readonly context: OperationContext;
@@ -71,7 +71,7 @@ export class KvService {
     this.context = {
       ...{ store, limits, clock, timers },
       permits: (caller, permission) => this.authorizer?.permits(caller, permission) ?? true,
-      claimWaiters: new ClaimWaiters({ store, clock, timers }),
+      claimWaiters: new BlockedClaimRequests({ store, clock, timers }),
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {
         const startedAt = clock.now();
@@ -95,7 +95,7 @@ export class KvService {
    *
    * @throws KvorumError if the request is rejected.
    */
-  authorize(caller: Caller, request: HasTypeField): void {
+  authorize(caller: Caller, request: TypeTaggedValue): void {
     const { authorizer } = this;
     authorizer?.check(caller, request);
     if (caller.authorized === null) authorizer?.admit(caller);
@@ -112,11 +112,11 @@ export class KvService {
   execute<C extends Command, Response extends FormattedResponse>(
     caller: Caller,
     command: C,
-    format: (command: C, result: ResultOf<C>) => Response,
+    format: (command: C, result: CommandResultOf<C>) => Response,
     respond: (response: Response) => void,
   ): void {
     const { store, clock, metrics } = this.options;
-    const operation = operationFor(command);
+    const operation = operationForCommand(command);
     operation.validate?.(command, null);
     this.begin(caller, command);
     if (operation.dataFormat !== undefined) requireDataFormat(store.ring(), operation.dataFormat);
@@ -150,7 +150,7 @@ export class KvService {
   watchScope(caller: Caller, command: WatchCommand): WatchScope {
     if (caller.authorized !== command) this.authorize(caller, command);
     const { store, clock, timers } = this.options;
-    return { ...resolveWatch(command, store.ring()), store, clock, timers };
+    return { ...resolveWatchPositions(command, store.ring()), store, clock, timers };
   }
 
   /**
@@ -160,7 +160,7 @@ export class KvService {
    *
    * @throws KvorumError if the request is rejected.
    */
-  begin(caller: Caller, request: HasTypeField): void {
+  begin(caller: Caller, request: TypeTaggedValue): void {
     if (caller.authorized !== request) this.authorize(caller, request);
     this.authorizer?.start(caller, request, caller.bodyBytes);
   }
@@ -169,7 +169,7 @@ export class KvService {
    * Writes the audit record of an authorized request and counts its response against the rate limit, even if
    * the client has disconnected.
    */
-  record(caller: Caller, request: HasTypeField, { status, body }: FormattedResponse): void {
+  record(caller: Caller, request: TypeTaggedValue, { status, body }: FormattedResponse): void {
     this.authorizer?.complete(caller, request, status, body.length);
   }
 

@@ -26,7 +26,7 @@ const legacyFields = Object.entries({ with: 'owner', base64: 'valueBase64', type
  * Replaces the former field and operation names in an unvalidated JSON row with the current ones. If the row
  * has both names of a field, the former one is left in place, so that validation rejects the row.
  */
-export function withCurrentNames(input: unknown): unknown {
+export function renameLegacyJsonFields(input: unknown): unknown {
   if (typeof input !== 'object' || input === null) return input;
   let row = input as Record<string, unknown>;
   if (row.op === 'append') row = { ...row, op: 'enqueue' };

@@ -14,9 +14,9 @@ import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
 import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
-import { positionAfterKey, type KeyRange } from '../../core/protocol/model/key-range.js';
-import type { NotApplied, Version } from '../../core/protocol/model/operation.js';
-import { keyStringToBytes, claimKey } from '../../core/protocol/model/queue.js';
+import { rangeBoundAfterKey, type KeyRange } from '../../core/protocol/model/key-range.js';
+import type { NotAppliedOutcome, Version } from '../../core/protocol/model/operation.js';
+import { keyStringToBytes, jobClaimRecordKey } from '../../core/protocol/model/queue.js';
 import type { RangeQuery } from '../../core/protocol/model/range-query.js';
 import {
   maxRangeBoundBytes,
@@ -30,10 +30,10 @@ import type { KvBackend } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';
 import {
   decodeTransactionOutcome,
-  transactionOperation,
-  remainingTtlTransaction,
+  encodeTransactionWrite,
+  buildTtlReadTransaction,
 } from './store-operations.js';
-import { notApplied } from '../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../core/replication/primary/admission.js';
 
 /** A listed key with its remaining TTL or its owner key. A key that never expires has neither. */
 export interface RowWithExpiry extends RangeRow {
@@ -55,14 +55,14 @@ export type PageReader = Pick<KvBackend, 'list' | 'write'>;
 
 /** A read that the store could not complete. */
 class ReadFailure extends Error {
-  constructor(readonly outcome: NotApplied) {
+  constructor(readonly outcome: NotAppliedOutcome) {
     super(outcome.detail);
   }
 }
 
 const internalPageRows = 1_000;
 /** Maximum number of concurrent read transactions. Each returns a value, so this bounds memory use. */
-export const concurrentReadsMax = 8;
+export const maxConcurrentTtlReads = 8;
 
 /** Returns the `PageReader` through which {@link listWithExpiry} reads on behalf of `caller`. */
 export function createPageReader(caller: Caller, context: OperationContext): PageReader {
@@ -73,19 +73,19 @@ export function createPageReader(caller: Caller, context: OperationContext): Pag
 }
 
 /** Returns the key after which the next page starts; null on the last page. */
-export function lastKeyOf({ rows, next }: RangeChunk): Uint8Array | null {
+export function nextPageAfterKey({ rows, next }: RangeChunk): Uint8Array | null {
   return next === null ? null : (rows.at(-1)?.key ?? null);
 }
 
 /**
  * Lists one page. Each row has the value, version and expiry that its key had at one time during the call.
  */
-export function listWithExpiry(store: PageReader, query: RangeQuery): Promise<PageWithExpiry | NotApplied> {
-  return readPage(store, query).catch(toNotApplied);
+export function listWithExpiry(store: PageReader, query: RangeQuery): Promise<PageWithExpiry | NotAppliedOutcome> {
+  return readPage(store, query).catch(unwrapReadFailure);
 }
 
 /** Returns the store's outcome if `error` is a {@link ReadFailure}, and rethrows any other error. */
-export function toNotApplied(error: unknown): NotApplied {
+export function unwrapReadFailure(error: unknown): NotAppliedOutcome {
   if (error instanceof ReadFailure) return error.outcome;
   throw error;
 }
@@ -103,7 +103,7 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithE
     // Values may have grown since they were listed.
     if (bytes > query.bytesMax) return { type: 'found', rows, after: listed[index - 1]?.key ?? null };
     if (row === changed[reread]) {
-      const group = changed.slice(reread, (reread += concurrentReadsMax));
+      const group = changed.slice(reread, (reread += maxConcurrentTtlReads));
       await Promise.all(group.map(async (each) => current.set(each, await readAtomically(store, each.key))));
     }
     const found = current.has(row) ? current.get(row) : withExpiry(row, expiries.get(versionedName(row)));
@@ -112,7 +112,7 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithE
     rows.push(found);
     bytes += found.value.length;
   }
-  return { type: 'found', rows, after: lastKeyOf(page) };
+  return { type: 'found', rows, after: nextPageAfterKey(page) };
 }
 
 /**
@@ -137,7 +137,7 @@ function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array
   const [one, other] = [rows[0]?.key, rows.at(-1)?.key];
   if (one === undefined || other === undefined) return null;
   const [first, last] = Buffer.compare(one, other) < 0 ? [one, other] : [other, one];
-  return { start: first, end: positionAfterKey(last) };
+  return { start: first, end: rangeBoundAfterKey(last) };
 }
 
 /**
@@ -151,7 +151,7 @@ export async function readJobDelays(
   rows: readonly RangeRow[],
 ): Promise<Map<RangeRow, number>> {
   const jobs = rows.filter(({ key }) => hasHashTag(key));
-  const records = await readExpiryRecords(store, query, jobs, claimKey);
+  const records = await readExpiryRecords(store, query, jobs, jobClaimRecordKey);
   const delays = new Map<RangeRow, number>();
   for (const job of jobs) {
     const record = records.get(versionedName(job));
@@ -212,7 +212,7 @@ function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['w
 async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWithExpiry | null> {
   const internal = expiryRecordKey(key);
   const reads = internal.length > keyBytesUpperBound ? [key] : [key, internal];
-  const { rows, numbers } = await readTransaction(store, remainingTtlTransaction(key, reads));
+  const { rows, numbers } = await readTransaction(store, buildTtlReadTransaction(key, reads));
   const [row, stored] = rows;
   if (row === undefined || row.version === null) return null;
   const expiry = stored === undefined || stored.version === null ? null : parseExpiryRecord(stored.value);
@@ -227,7 +227,7 @@ async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWi
  */
 export async function readRemainingTtl(store: PageReader, key: Uint8Array): Promise<number | null> {
   const conditions = [{ key, version: null, exists: true }];
-  const transaction = { ...remainingTtlTransaction(key, []), conditions };
+  const transaction = { ...buildTtlReadTransaction(key, []), conditions };
   const { outcome, numbers } = await readTransaction(store, transaction);
   const [remainingMs = -1] = numbers;
   if (outcome !== 'done') return null;
@@ -236,11 +236,11 @@ export async function readRemainingTtl(store: PageReader, key: Uint8Array): Prom
 
 function readTransaction(store: PageReader, transaction: Transaction): Promise<TransactionResult> {
   return new Promise((resolve, reject) => {
-    store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
+    store.write(encodeTransactionWrite(transaction, '', defaultLimits), (outcome) => {
       const result = decodeTransactionOutcome(outcome);
       if (result !== null && result.outcome !== 'tooLarge') return resolve(result);
       const detail = outcome.type === 'unknown' ? outcome.reason : 'a key changed while it was listed';
-      reject(new ReadFailure(outcome.type === 'notApplied' ? outcome : notApplied('unavailable', detail)));
+      reject(new ReadFailure(outcome.type === 'notApplied' ? outcome : notAppliedOutcome('unavailable', detail)));
     });
   });
 }

@@ -10,10 +10,10 @@
  * original result is recovered from the marker.
  */
 import { defaultLimits } from '../../core/limits.js';
-import { logClockKey } from '../../core/protocol/model/expiry.js';
+import { clockTickPlaceholderKey } from '../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { KvBackend } from '../ports.js';
-import { defaultOperationFields, transactionOperation, type WriteResult } from './store-operations.js';
+import { transactionOpDefaults, encodeTransactionWrite, type WriteResult } from './store-operations.js';
 
 interface Identity {
   key: Uint8Array;
@@ -72,7 +72,7 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
  */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;
-  const operations = [{ ...defaultOperationFields, type: 'end', key: logClockKey, contentType } as const];
+  const operations = [{ ...transactionOpDefaults, type: 'end', key: clockTickPlaceholderKey, contentType } as const];
   const transaction = { conditions: [], operations, reads: [] };
-  return { ...transactionOperation(transaction, idempotencyKey, defaultLimits), key };
+  return { ...encodeTransactionWrite(transaction, idempotencyKey, defaultLimits), key };
 }

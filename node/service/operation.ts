@@ -3,11 +3,11 @@ import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
-import type { ClaimWaiters } from './claim-waiters.js';
+import type { BlockedClaimRequests } from './claim-waiters.js';
 import type { WriteCallback } from '../../core/replication/state/effect.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
-export interface HasTypeField {
+export interface TypeTaggedValue {
   readonly type: string;
 }
 
@@ -36,7 +36,7 @@ export interface Caller {
    * The parsed request that most recently passed authorization, so that it is not checked twice. Initially
    * null; only `KvService` sets it.
    */
-  authorized: HasTypeField | null;
+  authorized: TypeTaggedValue | null;
   /** Registers a callback that ends a waiting request if the client loses its permissions. */
   onRevoked(end: () => void): void;
 }
@@ -53,14 +53,14 @@ export interface OperationContext {
    * of the command itself do not cover.
    */
   permits(caller: Caller, permission: RequiredPermission): boolean;
-  readonly claimWaiters: ClaimWaiters;
+  readonly claimWaiters: BlockedClaimRequests;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;
   /**
    * Runs a sub-command, such as one item of a batch, and records its metrics. The enclosing command must
    * already be validated and authorized.
    */
-  run<Command, Result extends HasTypeField>(
+  run<Command, Result extends TypeTaggedValue>(
     operation: Operation<Command, Result>,
     command: Command,
     caller: Caller,
@@ -69,7 +69,7 @@ export interface OperationContext {
 }
 
 /** The implementation of one type of command. */
-export interface Operation<Command, Result extends HasTypeField> {
+export interface Operation<Command, Result extends TypeTaggedValue> {
   /** Whether failures of this operation are counted as read failures or write failures in the metrics. */
   readonly access: 'read' | 'write';
   /** Excludes the operation from the latency metrics, because its duration depends on the amount of data. */

@@ -7,7 +7,7 @@
 import type { Limits } from '../../core/limits.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import type {
-  NotApplied,
+  NotAppliedOutcome,
   Version,
   WriteOperation,
   WriteOutcome,
@@ -22,12 +22,12 @@ import {
   type TransactionResult,
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
-import { unconditional, type Condition, type Expiry, type Put, type Write } from './write.js';
-import { notApplied } from '../../core/replication/primary/admission.js';
+import { noWriteCondition, type Condition, type Expiry, type Put, type Write } from './write.js';
+import { notAppliedOutcome } from '../../core/replication/primary/admission.js';
 import { notAppliedError } from './json-fields.js';
 
 /** A request that the store could not complete. */
-export type StoreFailure = NotApplied | Extract<WriteOutcome, { type: 'unknown' }>;
+export type StoreFailure = NotAppliedOutcome | Extract<WriteOutcome, { type: 'unknown' }>;
 
 export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
   /** The remaining TTL in milliseconds, if the key has one and it is known. */
@@ -63,7 +63,7 @@ export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' }
 const noValue = new Uint8Array(0);
 
 /** The default fields of a transaction operation. */
-export const defaultOperationFields = { contentType: '', value: noValue, by: 0, min: null, max: null };
+export const transactionOpDefaults = { contentType: '', value: noValue, by: 0, min: null, max: null };
 
 /**
  * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.
@@ -83,11 +83,11 @@ export function toStoreOperation(
   const { value, contentType, expiry } = write;
   if (expiry === null && write.notBeforeMs === undefined)
     return { type, key, value, contentType, precondition, idempotencyKey };
-  return singleKeyTransaction(key, precondition, operationsOfPut(write, wallMs), idempotencyKey, limits);
+  return buildSingleKeyTransaction(key, precondition, buildPutOperations(write, wallMs), idempotencyKey, limits);
 }
 
 /** Returns a transaction on one key whose result contains the key's previous version, but not its value. */
-export function singleKeyTransaction(
+export function buildSingleKeyTransaction(
   key: Uint8Array,
   condition: Condition,
   operations: TransactionOperation[],
@@ -95,7 +95,7 @@ export function singleKeyTransaction(
   limits: Limits,
 ): WriteOperation {
   const transaction = { conditions: toTransactionConditions(key, condition), operations, reads: [key] };
-  const operation = transactionOperation(transaction, idempotencyKey, limits);
+  const operation = encodeTransactionWrite(transaction, idempotencyKey, limits);
   operation.headOnly = true;
   return operation;
 }
@@ -104,20 +104,20 @@ export function singleKeyTransaction(
  * Returns the steps that perform a put within a transaction: the write itself, and then any expiry or job
  * delay.
  */
-export function operationsOfPut(put: Put, wallMs = 0): TransactionOperation[] {
+export function buildPutOperations(put: Put, wallMs = 0): TransactionOperation[] {
   const { key, value, contentType, expiry, notBeforeMs } = put;
-  const write: TransactionOperation = { ...defaultOperationFields, type: 'put', key, contentType, value };
+  const write: TransactionOperation = { ...transactionOpDefaults, type: 'put', key, contentType, value };
   const operations = expiry === null ? [write] : [write, expiryOperation(key, expiry, wallMs)];
   if (notBeforeMs !== undefined && notBeforeMs > wallMs)
-    operations.push({ ...defaultOperationFields, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
+    operations.push({ ...transactionOpDefaults, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
   return operations;
 }
 
 function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): TransactionOperation {
-  if (expiry.type === 'keep') return { ...defaultOperationFields, type: 'keep', key };
-  if (expiry.type === 'owner') return { ...defaultOperationFields, type: 'tie', key, value: expiry.owner };
+  if (expiry.type === 'keep') return { ...transactionOpDefaults, type: 'keep', key };
+  if (expiry.type === 'owner') return { ...transactionOpDefaults, type: 'tie', key, value: expiry.owner };
   const by = expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
-  return { ...defaultOperationFields, type: 'expire', key, by };
+  return { ...transactionOpDefaults, type: 'expire', key, by };
 }
 
 /**
@@ -135,7 +135,7 @@ export function toTransactionConditions(key: Uint8Array, condition: Condition): 
  *
  * @throws {@link KvorumError} `body-too-large` if the transaction does not fit into a log entry.
  */
-export function transactionOperation(
+export function encodeTransactionWrite(
   transaction: Transaction,
   idempotencyKey: string,
   limits: Limits,
@@ -145,7 +145,7 @@ export function transactionOperation(
   const value = encodeTransaction(transaction);
   if (value.length > limits.maxValueBytes + maxRequestOverheadBytes)
     throw notAppliedError('body-too-large', 'the transaction is too large');
-  const fields = { key, value, contentType: '', precondition: unconditional, idempotencyKey };
+  const fields = { key, value, contentType: '', precondition: noWriteCondition, idempotencyKey };
   const operation: WriteOperation = { type: 'transaction', ...fields };
   if (needsCurrentPrimary(transaction)) operation.capability = 'tx';
   return operation;
@@ -154,8 +154,8 @@ export function transactionOperation(
 /**
  * Returns a read-only transaction that yields the remaining TTL of `key` and the rows of the keys in `reads`.
  */
-export function remainingTtlTransaction(key: Uint8Array, reads: Uint8Array[]): Transaction {
-  return { conditions: [], operations: [{ ...defaultOperationFields, type: 'left', key }], reads };
+export function buildTtlReadTransaction(key: Uint8Array, reads: Uint8Array[]): Transaction {
+  return { conditions: [], operations: [{ ...transactionOpDefaults, type: 'left', key }], reads };
 }
 
 /**
@@ -215,19 +215,19 @@ export type TransactionFailure = RejectedTransaction | StoreFailure;
 /** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
 export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
   Pick<TransactionResult, 'numbers' | 'rows'>;
-export type TransactionEvaluation = CommittedTransaction | TransactionFailure;
+export type TransactionCommitOrFailure = CommittedTransaction | TransactionFailure;
 
 /**
  * The failure to report if the result of a transaction lacks data that the operation always produces, such as
  * the key of an enqueued job.
  */
-export const missingResultFailure: StoreFailure = {
+export const incompleteResultFailure: StoreFailure = {
   type: 'unknown',
   reason: 'the primary returned no result',
 };
 
 /** The result of a request whose idempotency key was already used for a different request. */
-export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempotency key was used before');
+export const idempotencyConflictResult = notAppliedOutcome('idempotencyConflict', 'the idempotency key was used before');
 
 /**
  * The kinds of transaction rejection whose response includes the current rows of the keys involved. They
@@ -238,7 +238,7 @@ export const idempotencyConflict = notApplied('idempotencyConflict', 'the idempo
 const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 
 /** Decodes the outcome of a transaction. */
-export function toTransactionEvaluation(outcome: WriteOutcome): TransactionEvaluation {
+export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCommitOrFailure {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
   const { outcome: cause = 'done', numbers = [], rows = [] } = decodeTransactionOutcome(outcome) ?? {};
   if (cause === 'noOwner' && numbers[0] === readsDeletedDependentCode)
@@ -253,8 +253,8 @@ export function runTransaction(
   idempotencyKey: string,
   caller: Caller,
   context: OperationContext,
-  done: (evaluation: TransactionEvaluation) => void,
+  done: (evaluation: TransactionCommitOrFailure) => void,
 ): void {
-  const operation = transactionOperation(transaction, idempotencyKey, context.limits);
-  context.write(caller, operation, (outcome) => done(toTransactionEvaluation(outcome)));
+  const operation = encodeTransactionWrite(transaction, idempotencyKey, context.limits);
+  context.write(caller, operation, (outcome) => done(classifyTransactionOutcome(outcome)));
 }

@@ -8,14 +8,14 @@ import { Buffer } from 'node:buffer';
 import * as z from 'zod';
 import { keyBytesUpperBound, type Limits } from '../../core/limits.js';
 import { strictObjectSchema } from './json-validation.js';
-import { malformedBody, notAppliedError } from './json-fields.js';
+import { malformedBodyError, notAppliedError } from './json-fields.js';
 import { parseVersion, versionPattern } from './versions.js';
 import {
   checkPut,
-  ifAbsent,
+  keyAbsentCondition,
   secondsToMs,
   ttlSecondsMax,
-  unconditional,
+  noWriteCondition,
   type Condition,
   type Delete,
   type Expiry,
@@ -42,12 +42,12 @@ const text = z
   })
   .refine((input) => input.isWellFormed(), 'must not contain an unpaired surrogate');
 
-export const keyField = text
+export const keyFieldSchema = text
   .min(1, 'must not be empty')
   .refine((input) => !input.includes('\0'), 'must not contain a zero byte')
   .meta({ maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' });
 
-export const ttlField = z.number(ttlMessage).positive(ttlMessage).max(ttlSecondsMax, ttlMessage);
+export const ttlFieldSchema = z.number(ttlMessage).positive(ttlMessage).max(ttlSecondsMax, ttlMessage);
 
 function toVersion(input: string, context: z.RefinementCtx) {
   const version = parseVersion(input);
@@ -55,7 +55,7 @@ function toVersion(input: string, context: z.RefinementCtx) {
   return version ?? z.NEVER;
 }
 
-export const versionField = z
+export const versionFieldSchema = z
   .string(versionMessage)
   .meta({ pattern: `^${versionPattern}$` })
   .transform(toVersion);
@@ -66,11 +66,11 @@ const versionOrAny = z
   .meta({ pattern: `^([*]|${versionPattern})$` })
   .transform((input, context) => (input === '*' ? null : [toVersion(input, context)]));
 
-export const ifMatchField = versionOrAny.describe(
+export const ifMatchFieldSchema = versionOrAny.describe(
   'Requires the key to have this version, or with `*` to exist.',
 );
 
-export const valueShape = {
+export const rowValueFieldSchemas = {
   value: text.describe('The value, if it is text.').optional(),
   valueBase64: z
     .string()
@@ -94,30 +94,30 @@ export const valueShape = {
 export const valueFieldNames = ['value', 'valueBase64'] as const;
 
 const deleteShape = {
-  key: keyField,
-  ifMatch: ifMatchField.optional(),
+  key: keyFieldSchema,
+  ifMatch: ifMatchFieldSchema.optional(),
   ifNoneMatch: versionOrAny
     .describe('Requires the key not to have this version, or with `*` to be absent.')
     .optional(),
 };
 
-export const conditionalShape = {
+export const preconditionFieldSchemas = {
   ...deleteShape,
   ifAbsent: z.boolean().describe('Requires the key to be absent.').optional(),
 };
 export const conditionFieldNames = ['ifMatch', 'ifNoneMatch', 'ifAbsent'] as const;
 
 const putShape = {
-  ...conditionalShape,
-  ...valueShape,
+  ...preconditionFieldSchemas,
+  ...rowValueFieldSchemas,
   ttl: z
-    .union([ttlField, z.literal('keep')], `${ttlMessage}, or "keep"`)
+    .union([ttlFieldSchema, z.literal('keep')], `${ttlMessage}, or "keep"`)
     .describe(
       'The TTL in seconds. A put also accepts "keep", which preserves the expiry of an existing key. ' +
         'An increment sets the TTL only if it creates the key.',
     )
     .optional(),
-  owner: keyField.describe('Another key with the same {tag}. This key expires together with it.').optional(),
+  owner: keyFieldSchema.describe('Another key with the same {tag}. This key expires together with it.').optional(),
 };
 
 /**
@@ -157,13 +157,13 @@ type Parsed<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
  * @param where - The position of the row in its request, such as `operation 3`.
  * @throws KvorumError `malformed-body` or `value-too-large`.
  */
-export function toPut(row: Parsed<typeof putShape>, where: string, limits: Limits): Put {
+export function rowToPut(row: Parsed<typeof putShape>, where: string, limits: Limits): Put {
   const put: Put = {
     type: 'put',
     key: parseKeyField(row.key, where, limits.maxKeyBytes),
-    value: valueOfRow(row, where, limits),
+    value: decodeRowValueBytes(row, where, limits),
     contentType: row.contentType ?? '',
-    condition: conditionOfRow(row),
+    condition: rowToWriteCondition(row),
     expiry: toExpiry(row, where),
   };
   checkPut(put, where);
@@ -174,8 +174,8 @@ export function toPut(row: Parsed<typeof putShape>, where: string, limits: Limit
  * Converts a validated JSON row to a delete. The configured key size limit is not applied, because a stored
  * key can be longer than the current limit.
  */
-export function toDelete(row: Parsed<typeof deleteShape>, where: string): Delete {
-  return { type: 'delete', key: parseKeyField(row.key, where), condition: conditionOfRow(row) };
+export function rowToDelete(row: Parsed<typeof deleteShape>, where: string): Delete {
+  return { type: 'delete', key: parseKeyField(row.key, where), condition: rowToWriteCondition(row) };
 }
 
 /** Returns the bytes of a key. Throws `malformed-body` if there are more than `maxBytes`. */
@@ -183,11 +183,11 @@ export function parseKeyField(key: string, where: string, maxBytes = keyBytesUpp
   const bytes = Buffer.from(key);
   if (bytes.length <= maxBytes) return bytes;
   const problem = `the key is ${bytes.length} bytes long, ${maxBytes} are allowed (--max-key-bytes)`;
-  throw malformedBody(where, problem);
+  throw malformedBodyError(where, problem);
 }
 
 /** Returns the bytes of a row's value. Throws `value-too-large`. */
-export function valueOfRow(row: Parsed<typeof valueShape>, where: string, { maxValueBytes }: Limits): Buffer {
+export function decodeRowValueBytes(row: Parsed<typeof rowValueFieldSchemas>, where: string, { maxValueBytes }: Limits): Buffer {
   const { value, valueBase64 = '' } = row;
   const bytes = value === undefined ? Buffer.from(valueBase64, 'base64') : Buffer.from(value);
   if (bytes.length <= maxValueBytes) return bytes;
@@ -199,10 +199,10 @@ export function valueOfRow(row: Parsed<typeof valueShape>, where: string, { maxV
  * Converts the `ifMatch`, `ifNoneMatch` or `ifAbsent` field of a validated JSON row to the condition of a
  * write.
  */
-export function conditionOfRow(row: Parsed<typeof conditionalShape>): Condition {
+export function rowToWriteCondition(row: Parsed<typeof preconditionFieldSchemas>): Condition {
   if (row.ifMatch !== undefined) return { type: 'ifMatch', versions: row.ifMatch };
   if (row.ifNoneMatch !== undefined) return { type: 'ifNoneMatch', versions: row.ifNoneMatch };
-  return row.ifAbsent === true ? ifAbsent : unconditional;
+  return row.ifAbsent === true ? keyAbsentCondition : noWriteCondition;
 }
 
 function toExpiry({ ttl, owner }: Parsed<typeof putShape>, where: string): Expiry | null {

@@ -8,14 +8,14 @@ import type { KvorumError, ErrorCode } from '../../core/errors.js';
 import { expiringKeyBytesMax } from '../../core/protocol/model/expiry.js';
 import type { Precondition } from '../../core/protocol/model/operation.js';
 import { hasHashTag, hashTagOf } from '../../core/ring/hash.js';
-import { malformedBody, notAppliedError } from './json-fields.js';
+import { malformedBodyError, notAppliedError } from './json-fields.js';
 import { maxQueueNameBytes } from '../../core/protocol/model/queue.js';
 
 /** The state that a key must be in for a write to be applied. */
 export type Condition = Precondition;
 
-export const unconditional: Condition = { type: 'none', versions: null };
-export const ifAbsent: Condition = { type: 'ifNoneMatch', versions: null };
+export const noWriteCondition: Condition = { type: 'none', versions: null };
+export const keyAbsentCondition: Condition = { type: 'ifNoneMatch', versions: null };
 
 /** Specifies when a written key expires. */
 export type Expiry =
@@ -65,11 +65,11 @@ export const ttlSecondsMax = 315_360_000;
  * @param where - The position of the operation in a request body, such as `operation 3`; null if there is none.
  */
 function validationError(code: ErrorCode, where: string | null, problem: string): KvorumError {
-  return where === null ? notAppliedError(code, problem) : malformedBody(where, problem);
+  return where === null ? notAppliedError(code, problem) : malformedBodyError(where, problem);
 }
 
 /** Returns a {@link validationError} for an invalid parameter or combination of parameters. */
-export function malformedQuery(problem: string, where: string | null = null): KvorumError {
+export function malformedQueryError(problem: string, where: string | null = null): KvorumError {
   return validationError('malformed-query', where, problem);
 }
 
@@ -87,11 +87,11 @@ export function secondsToMs(seconds: number): number {
  */
 export function toTtlMs(seconds: number, parameter: string): number {
   if (seconds > 0 && seconds <= ttlSecondsMax) return secondsToMs(seconds);
-  throw malformedQuery(`${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`);
+  throw malformedQueryError(`${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`);
 }
 
 /** Throws {@link KvorumError} if a key is too long to have a TTL. */
-export function checkExpiringKey(key: Uint8Array, where: string | null): void {
+export function checkKeyLengthForTtl(key: Uint8Array, where: string | null): void {
   if (key.length <= expiringKeyBytesMax) return;
   const problem = `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`;
   throw validationError('malformed-key', where, problem);
@@ -113,13 +113,13 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
   if (expiry === null) return;
   checkTransactionalCondition(condition, where);
   if (expiry.type === 'owner') checkOwner(key, expiry.owner, where);
-  else if (expiry.type !== 'keep') checkExpiringKey(key, where);
-  else if (isIfAbsent(condition))
-    throw malformedQuery('ttl=keep requires an existing key, but the condition forbids one', where);
+  else if (expiry.type !== 'keep') checkKeyLengthForTtl(key, where);
+  else if (requiresAbsentKey(condition))
+    throw malformedQueryError('ttl=keep requires an existing key, but the condition forbids one', where);
 }
 
 function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0) throw malformedQuery('owner must be another key', where);
+  if (Buffer.compare(key, owner) === 0) throw malformedQueryError('owner must be another key', where);
   if (hashTagOf(key) === null || hashTagOf(key) !== hashTagOf(owner)) {
     const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
     throw validationError('hash-tag-mismatch', where, problem);
@@ -130,7 +130,7 @@ function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): v
 }
 
 /** Returns whether a condition requires the key to be absent. */
-export function isIfAbsent({ type, versions }: Condition): boolean {
+export function requiresAbsentKey({ type, versions }: Condition): boolean {
   return type === 'ifNoneMatch' && versions === null;
 }
 
@@ -148,7 +148,7 @@ export function permissionsOfWrite(write: Write): RequiredPermission[] {
 }
 
 /** Returns the permissions for an operation that modifies a key and also reveals its value or version. */
-export function permissionsOfUpdate({ key }: { key: Uint8Array }): RequiredPermission[] {
+export function readWritePermissionsOf({ key }: { key: Uint8Array }): RequiredPermission[] {
   return [
     { verb: 'write', keys: key },
     { verb: 'read', keys: key },
@@ -178,5 +178,5 @@ export function checkQueueName(queue: Uint8Array, field: 'key' | 'prefix', where
  */
 export function toDelayMs(seconds: number, maxSeconds: number, parameter: string): number {
   if (seconds >= 0 && seconds <= maxSeconds) return secondsToMs(seconds);
-  throw malformedQuery(`${parameter} must be a number of seconds from 0 to ${maxSeconds}`);
+  throw malformedQueryError(`${parameter} must be a number of seconds from 0 to ${maxSeconds}`);
 }

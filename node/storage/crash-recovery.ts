@@ -4,7 +4,7 @@
  * state. It uses no threads, clocks or randomness, so the simulator runs it too.
  */
 import { isRuleEnabled } from '../../core/safety-rules.js';
-import type { LogCommand, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
 import type { LogFile, LogSummary } from './log/log-file.js';
 import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
@@ -109,7 +109,7 @@ function replayLog(log: LogFile, table: TableFile, partition: number, throughSeq
   }
 }
 
-function commit(log: LogFile, command: LogCommand): void {
+function commit(log: LogFile, command: LogWriterCommand): void {
   for (const { status } of log.commit([command])) throwIfFull(status);
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Entry } from '../../core/protocol/wire/entry.js';
 
-export interface EntryGroup {
+export interface LogEntryGroup {
   partition: number;
   epoch: number;
   entries: Entry[];
@@ -40,9 +40,9 @@ export function packEntryGroups(groups: readonly ReadonlyGroup[]): ArrayBuffer {
 }
 
 /** Decodes the output of {@link packEntryGroups}. The entries are views into `buffer`. */
-export function unpackEntryGroups(buffer: ArrayBuffer): EntryGroup[] {
+export function unpackEntryGroups(buffer: ArrayBuffer): LogEntryGroup[] {
   const view = new DataView(buffer);
-  const groups: EntryGroup[] = [];
+  const groups: LogEntryGroup[] = [];
   for (let offset = 0; offset < buffer.byteLength;) {
     const entries: Entry[] = [];
     groups.push({ partition: view.getUint16(offset), epoch: view.getFloat64(offset + 2), entries });

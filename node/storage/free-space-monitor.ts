@@ -4,7 +4,7 @@
  * space, and maintains the reserve file that allows a start on a full disk.
  */
 import { statfs } from 'node:fs/promises';
-import { msToAlignedTime } from '../../platform/time/aligned-timer.js';
+import { msUntilNextAlignedTick } from '../../platform/time/aligned-timer.js';
 import { listQuarantinedStores } from './quarantine.js';
 import type { Worker } from '../replica/worker.js';
 import { DiskReserve } from './disk-reserve.js';
@@ -24,7 +24,7 @@ export function monitorFreeSpace(
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
     const space = await readSpace(directory).catch(() => null);
     // Read `isIdle` before reporting, because the report itself counts as activity.
-    const delayMs = worker.isIdle ? msToAlignedTime(idlePollIntervalMs) : pollIntervalMs;
+    const delayMs = worker.isIdle ? msUntilNextAlignedTick(idlePollIntervalMs) : pollIntervalMs;
     setTimeout(() => void poll(), delayMs).unref();
     if (space === null) return;
     reserve.ensure(space.freeBytes);

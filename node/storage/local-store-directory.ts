@@ -14,9 +14,9 @@ import { syncPath } from '../../platform/file-sync.js';
 import {
   DataLossError,
   FileLockedError,
-  ForeignStoreError,
+  StoreIdentityMismatchError,
   DataDirectoryLockedError,
-  toOpenError,
+  toDatabaseOpenError,
   sqliteErrorCode,
 } from './storage-error.js';
 import { TableFile } from './table/table-file.js';
@@ -44,7 +44,7 @@ export class LocalStoreDirectory {
    * Locks the directory, and creates it if necessary. The lock is an exclusive SQLite transaction on an empty
    * file, so the operating system releases it however the process exits.
    *
-   * @throws DataDirectoryLockedError, or ForeignStoreError if the store predates the oldest supported data format.
+   * @throws DataDirectoryLockedError, or StoreIdentityMismatchError if the store predates the oldest supported data format.
    */
   constructor(private readonly directory: string) {
     mkdirSync(directory, { recursive: true });
@@ -56,7 +56,7 @@ export class LocalStoreDirectory {
     } catch (error) {
       this.lock.close();
       if (!sqliteErrorCode(error).startsWith('SQLITE_BUSY'))
-        throw toOpenError('the lock file of the data directory', error);
+        throw toDatabaseOpenError('the lock file of the data directory', error);
       throw new DataDirectoryLockedError(`${directory} is in use by another process`);
     }
   }
@@ -113,7 +113,7 @@ export class LocalStoreDirectory {
    * Checks that the database files belong to this cluster and worker. A missing or unreadable log file
    * passes.
    *
-   * @throws ForeignStoreError if the log file records another cluster or worker.
+   * @throws StoreIdentityMismatchError if the log file records another cluster or worker.
    */
   assertOwner(clusterId: string, worker: string): void {
     if (!existsSync(this.paths.log)) return;
@@ -121,7 +121,7 @@ export class LocalStoreDirectory {
       new LogFile(this.paths.log, { clusterId, worker, newStoreId: '' }).close();
     } catch (error) {
       // The owner of a locked file is unknown, so that is an error too.
-      if (error instanceof ForeignStoreError || error instanceof FileLockedError) throw error;
+      if (error instanceof StoreIdentityMismatchError || error instanceof FileLockedError) throw error;
     }
   }
 

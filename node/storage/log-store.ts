@@ -1,5 +1,5 @@
 /**
- * SQLite implementation of the `Log` port, with group commit. It collects the commands submitted in one event
+ * SQLite implementation of the `ReplicationLogStore` port, with group commit. It collects the commands submitted in one event
  * loop iteration, and commits one batch at a time, each in one transaction.
  *
  * A batch is evaluated in memory on the main thread. Its rows are also written there while the disk is fast,
@@ -10,9 +10,9 @@ import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
 import type { Entry } from '../../core/protocol/wire/entry.js';
-import type { LogCommand, LogResult, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand, LogWriterResult, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
 import { ThreadClock } from '../../platform/time/thread-clock.js';
-import type { Log } from '../ports.js';
+import type { ReplicationLogStore } from '../ports.js';
 import { CommitStrategy } from './log/commit-strategy.js';
 import { unpackEntries } from './entry-batch.js';
 import { LogBatchQueue, type LogBatch } from './log/log-batches.js';
@@ -27,7 +27,7 @@ import type {
   LogWriterReply,
   LogWriterRequest,
 } from './log/log-messages.js';
-import { hasNoRows, type LogRows } from './log/log-rows.js';
+import { isEmptyLogTransaction, type LogTransactionRows } from './log/log-rows.js';
 import { busyTimeoutMs, type FileLockReason } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
 import type { StorageStats } from './storage-stats.js';
@@ -69,7 +69,7 @@ const maxReadEntries = 4_096;
 /** Measures durations on the main thread. */
 const clock = new ThreadClock();
 
-export class LogStore implements Log {
+export class LogStore implements ReplicationLogStore {
   private readonly writer: StorageThread<LogWriterRequest, LogWriterReply>;
   private readonly reader: StorageThread<LogReaderRequest, LogReaderReply>;
   private readonly reads = new Map<number, (entries: Entry[]) => void>();
@@ -79,7 +79,7 @@ export class LogStore implements Log {
   /** Number of transactions written on the main thread. */
   inlineCommits = 0;
   /** The batch or checkpoint that the log's writer thread is working on, or null if that thread is idle. */
-  private writerJob: { batch: LogBatch; results: LogResult[] } | 'checkpoint' | null = null;
+  private writerJob: { batch: LogBatch; results: LogWriterResult[] } | 'checkpoint' | null = null;
   private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;
   private nextReadId = 1;
@@ -106,7 +106,7 @@ export class LogStore implements Log {
    * Opens and recovers the store, and returns its contents. This is synchronous and blocks the event loop
    * until it is done.
    *
-   * @throws DataLossError, ForeignStoreError, StorageError. Later failures are passed to `onFailure`.
+   * @throws DataLossError, StoreIdentityMismatchError, StorageError. Later failures are passed to `onFailure`.
    */
   static open(options: LogStoreOptions): { log: LogStore; recovered: RecoveredLocalStore } {
     const { paths, clusterId, limits, boot } = options;
@@ -150,7 +150,7 @@ export class LogStore implements Log {
     return { freeBytes: freeSlots * blockBytes, usedBytes: usedSlots * blockBytes };
   }
 
-  submit(commands: LogCommand[], done: (results: LogResult[]) => void): void {
+  submit(commands: LogWriterCommand[], done: (results: LogWriterResult[]) => void): void {
     // Drop the commands without a callback, as if the process had already exited.
     if (this.closing || this.failed) return;
     this.batches.add(commands, done);
@@ -211,7 +211,7 @@ export class LogStore implements Log {
   private commit(batch: LogBatch): void {
     const committed = this.runOrFail(() => {
       const { results, rows } = this.file.stage(batch.commands);
-      if (hasNoRows(rows)) return { results, outcome: this.file.write(rows), ms: null };
+      if (isEmptyLogTransaction(rows)) return { results, outcome: this.file.write(rows), ms: null };
       const inline = this.commitStrategy.shouldCommitInline(batch) ? this.writeInline(results, rows) : null;
       if (inline !== null) return inline;
       this.writerJob = { batch, results };
@@ -225,7 +225,7 @@ export class LogStore implements Log {
    * Writes a batch to the log file on the main thread. Returns null if another process has locked the file;
    * the caller then passes the batch to the writer thread, which can wait.
    */
-  private writeInline(results: LogResult[], rows: LogRows) {
+  private writeInline(results: LogWriterResult[], rows: LogTransactionRows) {
     const startedAt = clock.now();
     try {
       const outcome = this.file.write(rows);
@@ -249,7 +249,7 @@ export class LogStore implements Log {
   /**
    * Completes a batch and calls its callbacks. `ms` is the disk time, or null if nothing had to be written.
    */
-  private settle(batch: LogBatch, results: LogResult[], outcome: CommitOutcome, ms: number | null): void {
+  private settle(batch: LogBatch, results: LogWriterResult[], outcome: CommitOutcome, ms: number | null): void {
     const isCommitted = this.file.settle(outcome);
     if (outcome === 'full') this.checkpoints.onDiskFull();
     if (outcome === 'locked') this.options.onLocked(this.options.paths.log, 'written');
@@ -264,7 +264,7 @@ export class LogStore implements Log {
     let offset = 0;
     for (const { count, done } of batch.submitted) {
       if (outcome === 'done') done(results.slice(offset, offset + count));
-      else done(new Array<LogResult>(count).fill({ status: outcome }));
+      else done(new Array<LogWriterResult>(count).fill({ status: outcome }));
       offset += count;
     }
     for (const read of batch.reads) read();
@@ -340,7 +340,7 @@ export class LogStore implements Log {
 
 const noBatch = { commands: [], bytes: 0 };
 
-function entryCount(commands: readonly LogCommand[]): number {
+function entryCount(commands: readonly LogWriterCommand[]): number {
   let count = 0;
   for (const command of commands) if (command.type === 'append') count += command.entries.length;
   return count;

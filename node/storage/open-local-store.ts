@@ -89,7 +89,7 @@ const lockRetryMs = 500;
  *
  * @throws DataDirectoryLockedError if another process has locked the directory.
  * @throws DataLossError if the files have lost data. Call `quarantineLocalStore`, then open again with a new ID.
- * @throws ForeignStoreError if the files belong to another cluster, another worker or an unsupported release.
+ * @throws StoreIdentityMismatchError if the files belong to another cluster, another worker or an unsupported release.
  * @throws StorageError if the files cannot be read or synced. The worker must not start.
  */
 export async function openLocalStore(directory: string, options: OpenLocalStoreOptions): Promise<LocalStore> {
@@ -167,7 +167,7 @@ async function closeStore(directory: LocalStoreDirectory, log: LogStore, table: 
  * `openLocalStore` creates a new store.
  *
  * @returns The new paths of the files.
- * @throws DataDirectoryLockedError, or ForeignStoreError if the store belongs to another worker or cluster.
+ * @throws DataDirectoryLockedError, or StoreIdentityMismatchError if the store belongs to another worker or cluster.
  */
 export function quarantineLocalStore(
   directory: string,

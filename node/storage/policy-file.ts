@@ -59,7 +59,7 @@ export class PolicyFile implements PolicyStore {
 
   private async write({ version, hash, body }: SerializedPolicy): Promise<void> {
     const file = path.join(this.directory, fileName);
-    const text = `${JSON.stringify({ version, hash, body: policyText(body) })}\n`;
+    const text = `${JSON.stringify({ version, hash, body: decodePolicyText(body) })}\n`;
     await writeFile(`${file}.new`, text, { mode: 0o600, flush: true });
     await rename(`${file}.new`, file);
     await syncDirectoryAsync(this.directory);
@@ -91,7 +91,7 @@ export class PolicyFile implements PolicyStore {
 function validatePolicy({ hash, body }: SerializedPolicy): string {
   if (createHash('sha256').update(body).digest('hex') !== hash) return 'the hash does not match the content';
   try {
-    parsePolicy(policyText(body));
+    parsePolicy(decodePolicyText(body));
     return '';
   } catch (error) {
     if (error instanceof AccessDocumentError) return error.message;
@@ -99,6 +99,6 @@ function validatePolicy({ hash, body }: SerializedPolicy): string {
   }
 }
 
-export function policyText(body: Uint8Array): string {
+export function decodePolicyText(body: Uint8Array): string {
   return Buffer.from(body.buffer, body.byteOffset, body.length).toString('utf8');
 }

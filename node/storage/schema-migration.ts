@@ -11,9 +11,9 @@
  */
 import type Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
-import { obsoleteFormatMessage, oldestFormat } from '../../core/ring/data-format.js';
+import { obsoleteFormatMessage, oldestDataFormat } from '../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../core/safety-rules.js';
-import { ForeignStoreError, isDiskFullError } from './storage-error.js';
+import { StoreIdentityMismatchError, isDiskFullError } from './storage-error.js';
 
 export interface Migration {
   /**
@@ -38,12 +38,12 @@ export interface SqlView {
 }
 
 /** SQLite `application_id` of the log and table files: 'KVlg' and 'KVtb'. */
-export const applicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
+export const sqliteApplicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
 
 /**
  * Runs the pending migrations that are not deferred to a data format.
  *
- * @throws ForeignStoreError if the file is of another kind, or its schema is too old or too new.
+ * @throws StoreIdentityMismatchError if the file is of another kind, or its schema is too old or too new.
  */
 export function migrateSchema(
   database: Database.Database,
@@ -54,15 +54,15 @@ export function migrateSchema(
   const owner = database.pragma('application_id', { simple: true }) as number;
   const latest = migrations.at(-1)?.number ?? 0;
   if (found > latest) {
-    throw new ForeignStoreError(
+    throw new StoreIdentityMismatchError(
       `${database.name} has schema version ${found}, but this release supports at most ${latest}; it was not modified. ` +
         'Start the newer release again',
     );
   }
   if (found > 0 && owner !== applicationId)
-    throw new ForeignStoreError(`${database.name} is not a Kvorum file of the expected type`);
+    throw new StoreIdentityMismatchError(`${database.name} is not a Kvorum file of the expected type`);
   if (found > 0 && found < (migrations[0]?.number ?? 0) - 1)
-    throw new ForeignStoreError(obsoleteFormatMessage(database.name));
+    throw new StoreIdentityMismatchError(obsoleteFormatMessage(database.name));
   const atOpen = migrations.findLast(({ dataFormat }) => dataFormat === undefined)?.number ?? 0;
   if (found >= atOpen) return;
   database.transaction(() => {
@@ -80,7 +80,7 @@ export function migrateForDataFormat(
   database: Database.Database,
   migrations: readonly Migration[],
 ): void {
-  if (dataFormat <= oldestFormat || !isRuleEnabled('format-guard-before-entry')) return;
+  if (dataFormat <= oldestDataFormat || !isRuleEnabled('format-guard-before-entry')) return;
   const needed = migrations.find((migration) => migration.dataFormat === dataFormat);
   assert(needed !== undefined, 'every data format must have a migration', { dataFormat });
   runThrough(needed.number, database, migrations);
@@ -100,7 +100,7 @@ function runThrough(last: number, database: Database.Database, migrations: reado
  * Recreates a view if its definition differs, unless the disk is full. Call it only after the store's
  * identity has been verified.
  */
-export function refreshView(database: Database.Database, { name, sql }: SqlView): void {
+export function recreateViewIfChanged(database: Database.Database, { name, sql }: SqlView): void {
   const found = database.prepare("SELECT sql FROM sqlite_schema WHERE type = 'view' AND name = ?").pluck();
   if (found.get(name) === sql) return;
   try {

@@ -37,8 +37,8 @@ export class DataDirectoryLockedError extends Error {
  * Thrown when the database files belong to another cluster, another worker or an unsupported release. They
  * must not be modified.
  */
-export class ForeignStoreError extends Error {
-  override readonly name = 'ForeignStoreError';
+export class StoreIdentityMismatchError extends Error {
+  override readonly name = 'StoreIdentityMismatchError';
 }
 
 /**
@@ -93,7 +93,7 @@ export function withStorageError<T>(operation: string, run: () => T): T {
 }
 
 /** Converts an error from opening a file to `DataLossError` or `StorageError`, if SQLite raised it. */
-export function toOpenError(what: string, error: unknown): unknown {
+export function toDatabaseOpenError(what: string, error: unknown): unknown {
   if (isCorruptionError(error))
     return new DataLossError(`${what} is corrupt: ${describeError(error)}`, { cause: error });
   return sqliteErrorCode(error) === '' ? error : toStorageError(`cannot open ${what}`, error);

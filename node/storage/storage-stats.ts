@@ -2,7 +2,7 @@
  * Storage stats for metrics. They are in memory shared between the storage threads and the main thread, so
  * recording a value needs no message. Each value is written by only one thread.
  */
-import { batchBuckets, BucketHistogram, latencyBuckets } from '../../core/histogram.js';
+import { batchSizeBuckets, BucketHistogram, latencyBuckets } from '../../core/histogram.js';
 
 const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'scrubCorruption', 'locked'] as const;
 type TotalName = (typeof totalNames)[number];
@@ -21,7 +21,7 @@ export class StorageStats {
       offset += BucketHistogram.bytesFor(bounds);
       return histogram;
     };
-    this.commitEntries = allocate(batchBuckets);
+    this.commitEntries = allocate(batchSizeBuckets);
     this.commitSeconds = allocate(latencyBuckets);
     this.applySeconds = allocate(latencyBuckets);
     this.totals = new Float64Array(memory, offset, totalNames.length);
@@ -38,6 +38,6 @@ export class StorageStats {
 
 function totalBytes(): number {
   const histogramBytes =
-    BucketHistogram.bytesFor(batchBuckets) + 2 * BucketHistogram.bytesFor(latencyBuckets);
+    BucketHistogram.bytesFor(batchSizeBuckets) + 2 * BucketHistogram.bytesFor(latencyBuckets);
   return histogramBytes + totalNames.length * Float64Array.BYTES_PER_ELEMENT;
 }

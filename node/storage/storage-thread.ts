@@ -6,7 +6,7 @@ import { parentPort, Worker, type Transferable } from 'node:worker_threads';
 import {
   DataLossError,
   FileLockedError,
-  ForeignStoreError,
+  StoreIdentityMismatchError,
   StorageError,
   describeError,
 } from './storage-error.js';
@@ -26,7 +26,7 @@ export function toThreadFailure(error: unknown): ThreadFailure {
 }
 
 /** Handles the requests of the calling storage thread. After an error, the thread reports it and exits. */
-export function serveRequests(handle: (request: never) => void): void {
+export function serveThreadRequests(handle: (request: never) => void): void {
   parentPort?.on('message', (request) => {
     try {
       handle(request as never);
@@ -39,7 +39,7 @@ export function serveRequests(handle: (request: never) => void): void {
 
 function failureError({ name, message }: ThreadFailure): Error {
   if (name === 'DataLossError') return new DataLossError(message);
-  if (name === 'ForeignStoreError') return new ForeignStoreError(message);
+  if (name === 'StoreIdentityMismatchError') return new StoreIdentityMismatchError(message);
   if (name === 'FileLockedError') return new FileLockedError(message);
   return new StorageError(name === 'StorageError' ? message : `${name}: ${message}`);
 }

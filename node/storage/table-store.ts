@@ -1,22 +1,22 @@
 /**
- * SQLite implementation of the `Table` port. Writes run on a dedicated thread. Reads run synchronously on the
+ * SQLite implementation of the `KeyValueTable` port. Writes run on a dedicated thread. Reads run synchronously on the
  * main thread, through a read-only connection.
  */
 import Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
-import type { RangeRead, TableRange } from '../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { Row } from '../../core/protocol/model/operation.js';
-import type { AppliedPosition, IdempotencyRecord, Table } from '../ports.js';
+import type { AppliedPosition, IdempotencyRecord, KeyValueTable } from '../ports.js';
 import { packEntryGroups } from './entry-batch.js';
 import type { FileLockReason } from './lock-holders.js';
 import type { StorageStats } from './storage-stats.js';
 import { StorageThread } from './storage-thread.js';
-import type { ApplyBatch, ApplyOutcome, StagedChunk, StageOutcome } from './table/table-file.js';
+import type { EntryBatchToApply, ApplyOutcome, StagedSnapshotChunk, ChunkStagingOutcome } from './table/table-file.js';
 import type { SnapshotChunk } from './table/partition-snapshot.js';
 import type {
   TableResult,
-  TableResults,
+  TableResultByRequest,
   TableReply,
   TableRequest,
   TableWriterData,
@@ -50,7 +50,7 @@ const defaultVacuumDelayMs = 60_000;
 /** The table thread's responses after which cached idempotency records may be outdated. */
 const writeReplyTypes = new Set<TableReply['type']>(['applied', 'installed', 'done']);
 
-export class TableStore implements Table {
+export class TableStore implements KeyValueTable {
   private readonly thread: StorageThread<TableRequest, TableReply>;
   private readonly connection: Database.Database;
   private readonly reader: TableReader;
@@ -113,7 +113,7 @@ export class TableStore implements Table {
     return this.reader.has(partition, key);
   }
 
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     this.transaction.begin();
     return this.reader.readRange(partition, read);
   }
@@ -132,18 +132,18 @@ export class TableStore implements Table {
     return this.connection.open ? freePageBytes(this.connection) : 0;
   }
 
-  apply(batches: readonly ApplyBatch[], dataFormat: number, done: (outcome: ApplyOutcome) => void): void {
+  apply(batches: readonly EntryBatchToApply[], dataFormat: number, done: (outcome: ApplyOutcome) => void): void {
     const packed = packEntryGroups(batches);
     const id = this.register('applied', ({ outcome }) => done(outcome));
     this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
   }
 
-  private register<K extends keyof TableResults>(type: K, done: (result: TableResults[K]) => void): number {
+  private register<K extends keyof TableResultByRequest>(type: K, done: (result: TableResultByRequest[K]) => void): number {
     const id = this.nextId;
     this.nextId += 1;
     this.pending.set(id, (result) => {
       assert(result.type === type, 'the response type must match the request');
-      done(result as TableResults[K] & TableResult);
+      done(result as TableResultByRequest[K] & TableResult);
     });
     return id;
   }
@@ -172,7 +172,7 @@ export class TableStore implements Table {
     this.thread.post({ type: 'closeSnapshot', handle });
   }
 
-  stage(partition: number, stage: StagedChunk, done: (outcome: StageOutcome) => void): void {
+  stage(partition: number, stage: StagedSnapshotChunk, done: (outcome: ChunkStagingOutcome) => void): void {
     const id = this.register('staged', ({ outcome }) => done(outcome));
     // Copy the rows, which may be a view into a larger frame that would otherwise be cloned entirely.
     const rows = stage.rows.slice();

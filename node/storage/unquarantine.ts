@@ -18,7 +18,7 @@ import {
 } from './quarantine.js';
 import { LocalStoreDirectory } from './local-store-directory.js';
 import { describeLockHolders } from './lock-holders.js';
-import { FileLockedError, ForeignStoreError, describeError } from './storage-error.js';
+import { FileLockedError, StoreIdentityMismatchError, describeError } from './storage-error.js';
 import type { Logger } from '../../platform/logger.js';
 
 /** The store cannot be unquarantined, and nothing was changed. The message is meant for the user. */
@@ -140,7 +140,7 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
     for (const file of [log, table]) withDatabase(file, checkpointEntireWal);
   } catch (error) {
-    if (error instanceof ForeignStoreError) throw new UnquarantineError(error.message, { cause: error });
+    if (error instanceof StoreIdentityMismatchError) throw new UnquarantineError(error.message, { cause: error });
     if (error instanceof FileLockedError) {
       const holders = describeLockHolders(log) || describeLockHolders(table) || 'another process';
       throw new UnquarantineError(

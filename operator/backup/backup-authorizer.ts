@@ -6,7 +6,7 @@ import { Permissions } from '../../core/access/permissions.js';
 import { KvorumError } from '../../core/errors.js';
 import { compileRule, type AccessRule } from '../../platform/access/policy-parser.js';
 import { keyPatternRange } from '../../platform/access/key-pattern.js';
-import { fetchFromProcess, HttpStatusError } from '../../platform/http/internal-client.js';
+import { fetchInternalJson, HttpStatusError } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
@@ -38,7 +38,7 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
       const request = { url: `${worker}/v1/whoami`, headers, onBehalfOf, timeoutMs, maxBytes };
-      return (await fetchFromProcess(keys, request)) as Caller;
+      return (await fetchInternalJson(keys, request)) as Caller;
     } catch (error) {
       if (error instanceof HttpStatusError && error.status === 401) return null;
       throw error;

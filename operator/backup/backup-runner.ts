@@ -6,7 +6,7 @@
 import path from 'node:path';
 import type { BackupCommand, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
 import {
-  BackupMachine,
+  BackupStateMachine,
   type BackupProgress,
   type ConsistentCutProvider,
   type AddressedBackupCommand,
@@ -14,9 +14,9 @@ import {
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import { formatBackupId, timelineDirectory } from '../../core/backup/target-layout.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
-import type { SourceSelectionInput } from '../../core/backup/source-selection.js';
+import type { BackupSourceSelectionInput } from '../../core/backup/source-selection.js';
 import { formatTarget, type TargetSpec } from '../../core/backup/target-spec.js';
-import type { ControllerView } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
 import { hasCapability } from '../../core/protocol/model/boot-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { toAsciiJson } from '../../platform/http/response.js';
@@ -30,7 +30,7 @@ export interface BackupRunnerOptions {
   release: string;
   clock: Clock;
   stats: BackupStats;
-  view: () => ControllerView;
+  view: () => ControllerStatusInput;
   takeCut: (done: (outcome: ConsistentCut | { refused: string }) => void) => void;
   send: (worker: WorkerId, command: BackupCommand) => void;
   log: (message: string, fields: Record<string, string | number>) => void;
@@ -72,7 +72,7 @@ const maxRecent = 20;
 
 /** Starts backups, tracks their progress, and has workers list and prune backup targets. */
 export class BackupRunner {
-  private run: BackupMachine | null = null;
+  private run: BackupStateMachine | null = null;
   /** The backup target of the running backup, serialized as a string. */
   private target = '';
   private listings: PendingListing[] = [];
@@ -139,7 +139,7 @@ export class BackupRunner {
     this.location = locationOf(target);
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
-    this.run = new BackupMachine(
+    this.run = new BackupStateMachine(
       { ...destination, ...times, release, clusterId, life, cut, encryption },
       record.partitionCount,
       now,
@@ -195,7 +195,7 @@ export class BackupRunner {
     this.tickedAt = now;
     const expired = this.listings.filter(({ deadline }) => now >= deadline);
     for (const { run } of expired) this.finishListing(failedListing(run, 'the listing timed out'));
-    const input = toSelectionInput(this.options.view());
+    const input = toSourceSelectionInput(this.options.view());
     this.execute(this.run?.tick(now, this.options.clock.wall(), input) ?? []);
   }
 
@@ -246,7 +246,7 @@ export class BackupRunner {
 }
 
 /** Returns the workers that are connected and alive, and can therefore be given backup or restore work. */
-export function availableWorkers({ workers }: ControllerView) {
+export function availableWorkers({ workers }: ControllerStatusInput) {
   const all = workers.all();
   return all.filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== '');
 }
@@ -255,7 +255,7 @@ export function availableWorkers({ workers }: ControllerView) {
  * Returns the ring configuration and worker states from which the replicas to back up are selected. Returns
  * null if the controller does not have that information yet.
  */
-export function toSelectionInput({ record, workers, view }: ControllerView): SourceSelectionInput | null {
+export function toSourceSelectionInput({ record, workers, view }: ControllerStatusInput): BackupSourceSelectionInput | null {
   return record === null || view === null ? null : { record, workers };
 }
 

@@ -4,7 +4,7 @@
  * create restore points.
  */
 import type { BackupSummary } from '../../core/backup/backup-message.js';
-import type { LogArchive } from '../../core/backup/log-archive.js';
+import type { LogArchiveCoordinator } from '../../core/backup/log-archive.js';
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';
@@ -55,7 +55,7 @@ export class BaseBackupScheduler {
   private outage: { backupAt: number; intervalMs: number; hasBackup: boolean } | null = null;
 
   constructor(
-    private readonly archive: LogArchive,
+    private readonly archive: LogArchiveCoordinator,
     private readonly target: TargetSpec,
     private readonly options: BaseBackupSchedulerOptions,
   ) {}

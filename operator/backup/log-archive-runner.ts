@@ -4,17 +4,17 @@
  * `core/backup/log-archive.ts` makes the decisions; this module passes it timer ticks, worker reports and
  * consistent cuts. `BaseBackupScheduler` starts a full backup when the archive has no base.
  */
-import { LogArchive } from '../../core/backup/log-archive.js';
+import { LogArchiveCoordinator } from '../../core/backup/log-archive.js';
 import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-archive-message.js';
 import { timelineDirectory } from '../../core/backup/target-layout.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import type { ControllerView } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { toAsciiJson } from '../../platform/http/response.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';
 import {
   ConsistentCutAdapter,
-  toSelectionInput,
+  toSourceSelectionInput,
   type BackupRunner,
   type BackupRunnerOptions,
 } from './backup-runner.js';
@@ -43,7 +43,7 @@ interface RunningArchive {
    * timeline and the restore point interval. Archiving restarts when any of them changes.
    */
   key: string;
-  archive: LogArchive;
+  archive: LogArchiveCoordinator;
   bases: BaseBackupScheduler;
   losses: number;
   /** Number of workers that were shutting down at the last tick. */
@@ -82,7 +82,7 @@ export class LogArchiveRunner {
     if (this.isIdle || now - this.tickedAt < tickMs) return;
     this.tickedAt = now;
     const state = view();
-    const input = toSelectionInput(state);
+    const input = toSourceSelectionInput(state);
     const running = this.ensureRunning(state);
     if (running === null || this.spec === null) return;
     stats.recordActive(clock.wall(), this.spec.everyMs);
@@ -93,7 +93,7 @@ export class LogArchiveRunner {
     if (!running.isFinal) running.bases.tick(now, this.spec.keepMs);
   }
 
-  private ensureRunning({ record, life, branch, halted }: ControllerView): RunningArchive | null {
+  private ensureRunning({ record, life, branch, halted }: ControllerStatusInput): RunningArchive | null {
     const { spec, options } = this;
     const { clusterId, deploymentId, release, takeCut } = options;
     if (spec === null || halted !== '') {
@@ -110,13 +110,13 @@ export class LogArchiveRunner {
     const cut = new ConsistentCutAdapter(takeCut);
     this.sessionCount += 1;
     const run = `${options.id}-log-${this.sessionCount}`;
-    const archive = new LogArchive({ run, target, directory, release, branch, everyMs, cut });
+    const archive = new LogArchiveCoordinator({ run, target, directory, release, branch, everyMs, cut });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;
   }
 
-  private execute(commands: ReturnType<LogArchive['tick']>): void {
+  private execute(commands: ReturnType<LogArchiveCoordinator['tick']>): void {
     for (const { worker, command } of commands) this.options.send(worker, command);
   }
 
@@ -139,7 +139,7 @@ export class LogArchiveRunner {
    * Requests a restore point each time a worker starts to shut down. While all connected workers are shutting
    * down, requests restore points continuously, because their last writes cannot be archived after they exit.
    */
-  private requestShutdownRestorePoint(running: RunningArchive, { workers }: ControllerView): void {
+  private requestShutdownRestorePoint(running: RunningArchive, { workers }: ControllerStatusInput): void {
     const connected = workers.all().filter((input) => input.connected);
     const leaving = connected.filter((input) => input.leaving).length;
     const areAllLeaving = leaving > 0 && leaving === connected.length;
@@ -170,7 +170,7 @@ export class LogArchiveRunner {
     if (report.type === 'stored') stats.bytes += report.bytes;
     if (report.type === 'unusableBase') this.running?.bases.handleUnusableBase(report);
     if (report.type === 'broken') this.running?.bases.handleFileLoss();
-    this.running?.archive.handleReport(worker, report, clock.now(), toSelectionInput(view()));
+    this.running?.archive.handleReport(worker, report, clock.now(), toSourceSelectionInput(view()));
   }
 
   handleDisconnect(worker: WorkerId): void {

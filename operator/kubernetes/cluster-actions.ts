@@ -9,9 +9,9 @@ import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-obje
 import {
   describeApiFailure,
   isNotFound,
-  applyRequest,
-  patchRequest,
-  isRefused,
+  serverSideApplyRequest,
+  mergePatchRequest,
+  hasErrorStatus,
   isPermanentFailure,
   type ApiResponse,
   type ApiRequest,
@@ -20,12 +20,12 @@ import {
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
 import { veleroExcludeLabels } from './objects/velero.js';
-import { objectNames } from './objects/object-names.js';
+import { clusterObjectNames } from './objects/object-names.js';
 import {
   replicaHostOrdinals,
   restartAnnotation,
   type ObservedState,
-  type RestartTarget,
+  type PodRestartTarget,
 } from './objects/observed-state.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 import type { ScalePlan } from './plans/plan-scale.js';
@@ -42,23 +42,23 @@ import { getObject } from './object-requests.js';
  * - `refused`: the API server rejected the request permanently.
  * - `unneeded`: a fresh read showed that the action is not required.
  */
-export interface ActionOutcome {
+export interface ApiWriteOutcome {
   type: 'done' | 'retry' | 'refused' | 'unneeded';
   reason: string;
 }
 
-const done: ActionOutcome = { type: 'done', reason: '' };
-const retry = (reason: string): ActionOutcome => ({ type: 'retry', reason });
+const done: ApiWriteOutcome = { type: 'done', reason: '' };
+const retry = (reason: string): ApiWriteOutcome => ({ type: 'retry', reason });
 
-export interface ClusterActionsOptions extends ClusterContext {
+export interface ClusterObjectWriterOptions extends ClusterContext {
   loadRing: (done: (result: RingLoadOutcome) => void) => void;
 }
 
-export class ClusterActions {
-  constructor(private readonly options: ClusterActionsOptions) {}
+export class ClusterObjectWriter {
+  constructor(private readonly options: ClusterObjectWriterOptions) {}
 
-  async apply({ resource, name, body }: DesiredObject): Promise<ActionOutcome> {
-    return this.write(applyRequest(this.path(resource, name), body));
+  async apply({ resource, name, body }: DesiredObject): Promise<ApiWriteOutcome> {
+    return this.write(serverSideApplyRequest(this.path(resource, name), body));
   }
 
   /**
@@ -69,10 +69,10 @@ export class ClusterActions {
     desired: DesiredObject,
     observation: ObservedState,
     scale: ScalePlan,
-  ): Promise<{ outcome: ActionOutcome; applied: StatefulSet | null }> {
+  ): Promise<{ outcome: ApiWriteOutcome; applied: StatefulSet | null }> {
     const read = getObject(this.options, 'statefulsets', desired.name);
     const [current, problem] = await Promise.all([read, this.recheckCluster(observation)]);
-    const notApplied = (outcome: ActionOutcome) => ({ outcome, applied: null });
+    const notApplied = (outcome: ApiWriteOutcome) => ({ outcome, applied: null });
     if (problem !== '') return notApplied(retry(problem));
     const absent = isNotFound(current, desired.name);
     if (!absent && current.type !== 'done') return notApplied(retry(describeApiFailure(current)));
@@ -88,12 +88,12 @@ export class ClusterActions {
     }
     const { resourceVersion } = actual?.metadata ?? {};
     const body = { ...desired.body, metadata: { ...desired.body.metadata, resourceVersion } };
-    const response = await this.send(applyRequest(this.path('statefulsets', desired.name), body));
+    const response = await this.send(serverSideApplyRequest(this.path('statefulsets', desired.name), body));
     const applied = response.type === 'done' ? (response.body as StatefulSet) : null;
-    return { outcome: toActionOutcome(response), applied };
+    return { outcome: toApiWriteOutcome(response), applied };
   }
 
-  async applyRolloutStep(step: RolloutStep, observation: ObservedState): Promise<ActionOutcome> {
+  async applyRolloutStep(step: RolloutStep, observation: ObservedState): Promise<ApiWriteOutcome> {
     if (step.type !== 'deletePod')
       return this.writeRestartTarget(observation, step.type === 'select' ? step.target : null);
     const problem =
@@ -103,19 +103,19 @@ export class ClusterActions {
     return this.deleteIf('pods', id, { uid, resourceVersion });
   }
 
-  async expandVolume({ claim, to }: VolumeExpansion): Promise<ActionOutcome> {
+  async expandVolume({ claim, to }: VolumeExpansion): Promise<ApiWriteOutcome> {
     const path = this.path('persistentvolumeclaims', claim);
     const body = { spec: { resources: { requests: { storage: to } } } };
-    return this.write(patchRequest(path, body));
+    return this.write(mergePatchRequest(path, body));
   }
 
-  async excludeFromVelero(claim: string): Promise<ActionOutcome> {
+  async excludeFromVelero(claim: string): Promise<ApiWriteOutcome> {
     const path = this.path('persistentvolumeclaims', claim);
-    return this.write(patchRequest(path, { metadata: { labels: veleroExcludeLabels } }));
+    return this.write(mergePatchRequest(path, { metadata: { labels: veleroExcludeLabels } }));
   }
 
   /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
-  async replaceVolume(lost: LostVolume, observation: ObservedState): Promise<ActionOutcome> {
+  async replaceVolume(lost: LostVolume, observation: ObservedState): Promise<ApiWriteOutcome> {
     const problem = (await this.recheckCluster(observation)) || (await this.recheckNodeDeleted(lost.node));
     if (problem !== '') return retry(problem);
     const kept = await this.recheckVolumeLost(lost);
@@ -130,14 +130,14 @@ export class ClusterActions {
    * otherwise the outcome to report instead of replacing the volume. A volume that other nodes can attach is
    * not lost: its pod is only waiting for a node with free capacity.
    */
-  private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ActionOutcome | null> {
+  private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ApiWriteOutcome | null> {
     const found = await getObject(this.options, 'persistentvolumeclaims', claim);
-    if (found.type !== 'done') return toActionOutcome(found);
+    if (found.type !== 'done') return toApiWriteOutcome(found);
     const { volumeName = '' } = (found.body as VolumeClaim).spec ?? {};
     if (volumeName === '') return null;
     const volume = await this.send({ method: 'GET', path: persistentVolumePath(volumeName) });
     if (isNotFound(volume, volumeName)) return null;
-    if (volume.type !== 'done') return toActionOutcome(volume);
+    if (volume.type !== 'done') return toApiWriteOutcome(volume);
     return isVolumeBoundToNode(node, volume.body as Volume) ? null : { type: 'unneeded', reason: '' };
   }
 
@@ -145,12 +145,12 @@ export class ClusterActions {
    * Marks a pod as not ready. Does nothing if the pod has changed since it was observed, so that a newer
    * status from the kubelet is not overwritten.
    */
-  async markNotReady({ pod, resourceVersion, conditions }: PodNotReadyUpdate): Promise<ActionOutcome> {
+  async markNotReady({ pod, resourceVersion, conditions }: PodNotReadyUpdate): Promise<ApiWriteOutcome> {
     const path = `${this.path('pods', pod)}/status`;
-    return this.write(patchRequest(path, { metadata: { resourceVersion }, status: { conditions } }));
+    return this.write(mergePatchRequest(path, { metadata: { resourceVersion }, status: { conditions } }));
   }
 
-  private deleteIf(resource: Resource, name: string, preconditions: V1Preconditions): Promise<ActionOutcome> {
+  private deleteIf(resource: Resource, name: string, preconditions: V1Preconditions): Promise<ApiWriteOutcome> {
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
     return this.write({ method: 'DELETE', path: this.path(resource, name), body });
   }
@@ -160,11 +160,11 @@ export class ClusterActions {
     return isNotFound(response, node) ? '' : `cannot confirm that node ${node} was deleted`;
   }
 
-  private writeRestartTarget({ statefulSet }: ObservedState, target: RestartTarget | null) {
+  private writeRestartTarget({ statefulSet }: ObservedState, target: PodRestartTarget | null) {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
     const annotations = { [restartAnnotation]: target === null ? null : `${target.pod}/${target.uid}` };
     const path = this.path('statefulsets', name);
-    return this.write(patchRequest(path, { metadata: { resourceVersion, annotations } }));
+    return this.write(mergePatchRequest(path, { metadata: { resourceVersion, annotations } }));
   }
 
   /**
@@ -195,7 +195,7 @@ export class ClusterActions {
   private async recheckDrained(replicas: number): Promise<string> {
     const result = await new Promise<RingLoadOutcome>((resolve) => this.options.loadRing(resolve));
     if (result.status !== 'loaded') return 'the ring cannot be read';
-    const names = objectNames(this.options.cluster);
+    const names = clusterObjectNames(this.options.cluster);
     const remaining = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
     return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still has replicas`;
   }
@@ -204,8 +204,8 @@ export class ClusterActions {
     return objectPath(resource, this.options.namespace, name);
   }
 
-  private async write(request: ApiRequest): Promise<ActionOutcome> {
-    return toActionOutcome(await this.send(request));
+  private async write(request: ApiRequest): Promise<ApiWriteOutcome> {
+    return toApiWriteOutcome(await this.send(request));
   }
 
   private send(request: ApiRequest): Promise<ApiResponse> {
@@ -214,8 +214,8 @@ export class ClusterActions {
 }
 
 /** Maps an API response to an outcome. A 4xx status is permanent, except for 404, 408, 409 and 429. */
-export function toActionOutcome(response: ApiResponse): ActionOutcome {
+export function toApiWriteOutcome(response: ApiResponse): ApiWriteOutcome {
   if (response.type === 'done') return done;
-  const isPermanent = isPermanentFailure(response) && !isRefused(response, 404);
+  const isPermanent = isPermanentFailure(response) && !hasErrorStatus(response, 404);
   return { type: isPermanent ? 'refused' : 'retry', reason: describeApiFailure(response) };
 }

@@ -11,8 +11,8 @@ import {
   type ApiResponse,
   type ClusterContext,
 } from './api/api-transport.js';
-import { ownedMetadata, type KvorumCluster } from './objects/cluster-spec.js';
-import { clusterKeySecretField, objectNames } from './objects/object-names.js';
+import { metadataOwnedByCluster, type KvorumCluster } from './objects/cluster-spec.js';
+import { clusterKeySecretField, clusterObjectNames } from './objects/object-names.js';
 import { getObject, saveObject } from './object-requests.js';
 
 const rereadMs = 10_000;
@@ -42,7 +42,7 @@ export class ClusterKeySecret {
   async read(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     if (timers.now() - this.readAt < rereadMs) return true;
-    const name = objectNames(cluster.name).clusterKey;
+    const name = clusterObjectNames(cluster.name).clusterKey;
     let response = await getObject(this.options, 'secrets', name);
     if (isNotFound(response, name)) response = await this.create(cluster, name);
     if (response.type === 'done') this.loadKeys(response.body as Secret, name);
@@ -64,7 +64,7 @@ export class ClusterKeySecret {
    */
   private create(cluster: KvorumCluster, name: string): Promise<ApiResponse> {
     if (this.text === '') this.text = generateClusterKey();
-    const metadata = ownedMetadata(cluster, name);
+    const metadata = metadataOwnedByCluster(cluster, name);
     const data = { [clusterKeySecretField]: Buffer.from(this.text).toString('base64') };
     const body = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data };
     return saveObject(this.options, 'secrets', body);

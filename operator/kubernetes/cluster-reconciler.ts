@@ -8,16 +8,16 @@ import { backupHealth } from '../backup/backup-health.js';
 import type { ServingCertificate } from './serving-certificate.js';
 import { PvcLabeler } from './pvc-labels.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
-import { ClusterActions, toActionOutcome, type ActionOutcome } from './cluster-actions.js';
-import { parseKvorumCluster, validateAgainstRing, type KvorumCluster } from './objects/cluster-spec.js';
-import type { ClusterSource, ClusterWithEffectiveSpec } from './cluster-source.js';
+import { ClusterObjectWriter, toApiWriteOutcome, type ApiWriteOutcome } from './cluster-actions.js';
+import { parseKvorumCluster, validateWorkerCount, type KvorumCluster } from './objects/cluster-spec.js';
+import type { ClusterResourceProvider, ClusterWithEffectiveSpec } from './cluster-source.js';
 import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
 import type { DesiredObject } from './objects/desired-objects.js';
 import { crdUpgradeCommand } from './crd-guard.js';
 import type { EventRecorder } from './event-recorder.js';
 import { DeploymentIdResolver } from './deployment-id.js';
-import { objectNames } from './objects/object-names.js';
+import { clusterObjectNames } from './objects/object-names.js';
 import type { OperatorStats, ReconcileResult } from '../metrics/operator-stats.js';
 import type { ObservedState } from './objects/observed-state.js';
 import { validateRestoreField } from './objects/restore-source.js';
@@ -32,7 +32,7 @@ export interface ClusterReconcilerOptions extends ClusterContext {
   defaultImage: string | null;
   clusterKey: ClusterKeySecret;
   certificate: ServingCertificate;
-  source: ClusterSource;
+  source: ClusterResourceProvider;
   watches: ClusterWatches;
   host: ControllerHost;
   events: EventRecorder;
@@ -64,7 +64,7 @@ export class ClusterReconciler {
   /** The API server's last rejection of a volume expansion, by PVC name. */
   private readonly rejectedExpansions = new Map<string, { to: string; at: number; reason: string }>();
   private rejectedObjects = new Map<string, string>();
-  private readonly actions: ClusterActions;
+  private readonly actions: ClusterObjectWriter;
   private readonly pvcLabeler: PvcLabeler;
   private readonly deploymentId: DeploymentIdResolver;
   private observed: KvorumCluster | null = null;
@@ -72,7 +72,7 @@ export class ClusterReconciler {
 
   constructor(private readonly options: ClusterReconcilerOptions) {
     this.deploymentId = new DeploymentIdResolver(options);
-    this.actions = new ClusterActions({
+    this.actions = new ClusterObjectWriter({
       ...options,
       loadRing: (done) => {
         if (this.observed === null) done({ status: 'failed', reason: 'there is no KvorumCluster' });
@@ -149,10 +149,10 @@ export class ClusterReconciler {
     const { object, isSuspended, retainedFields } = effective;
     const controller = host.observe();
     const cluster = parseKvorumCluster(object, defaultImage, { deploymentId });
-    const statefulSet = watches.statefulSets.get(objectNames(name).workers) ?? null;
+    const statefulSet = watches.statefulSets.get(clusterObjectNames(name).workers) ?? null;
     if (statefulSet === null) cluster.problems.push(...validateRestoreField(object));
     return {
-      cluster: validateAgainstRing(cluster, controller?.ring ?? null),
+      cluster: validateWorkerCount(cluster, controller?.ring ?? null),
       isSuspended,
       retainedFields,
       statefulSet,
@@ -303,7 +303,7 @@ export class ClusterReconciler {
   /**
    * Returns whether an action succeeded. A rejection is logged once and stays in the status until resolved.
    */
-  private checkOutcome(outcome: ActionOutcome, subject: string): boolean {
+  private checkOutcome(outcome: ApiWriteOutcome, subject: string): boolean {
     if (outcome.type !== 'refused') {
       this.rejectedObjects.delete(subject);
       return outcome.type === 'done' || outcome.type === 'unneeded';
@@ -332,7 +332,7 @@ export class ClusterReconciler {
     const { view, scale, rollout } = plan;
     const status = planStatus({ observation, view, scale, rollout, rejections });
     if (status === null || isSameStatus(status, plannedStatusFields(observation.cluster.status))) return;
-    const outcome = toActionOutcome(await source.writeStatus(effective.object, status));
+    const outcome = toApiWriteOutcome(await source.writeStatus(effective.object, status));
     if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });
     else if (outcome.type === 'done')
       this.options.info('status updated', { phase: status.phase, message: status.message });

@@ -17,20 +17,20 @@ import {
 } from './api/api-transport.js';
 import type { ListWatch } from './api/list-watch.js';
 import { ownerReference } from './objects/cluster-spec.js';
-import { objectNames } from './objects/object-names.js';
+import { clusterObjectNames } from './objects/object-names.js';
 import {
   effectiveSpec,
-  emptySavedSpec,
+  emptyLastCompleteSpec,
   hasSchemaMarker,
-  parseSavedSpec,
-  schemaMarker,
-  updateSavedSpec,
-  type SavedClusterSpec,
+  parseLastCompleteSpec,
+  buildSchemaStatusField,
+  updateLastCompleteSpec,
+  type LastCompleteSpec,
 } from './objects/saved-spec.js';
 import { patchStatus, getObject, saveObject } from './object-requests.js';
 import { operatorLabels } from './objects/velero.js';
 
-export interface ClusterSourceOptions extends ClusterContext {
+export interface ClusterResourceProviderOptions extends ClusterContext {
   /** The schema revision of the KvorumCluster CRD that this operator was built for. */
   revision: number;
   watch: ListWatch<ApiObject>;
@@ -62,7 +62,7 @@ export interface ClusterWithEffectiveSpec {
 
 interface Stored {
   resourceVersion?: string;
-  record: SavedClusterSpec | null;
+  record: LastCompleteSpec | null;
 }
 
 const recordKey = 'record.json';
@@ -72,7 +72,7 @@ const recordKey = 'record.json';
  */
 const rereadMs = 5_000;
 
-export class ClusterSource {
+export class ClusterResourceProvider {
   /**
    * Why the copy of the spec cannot be saved to its ConfigMap; '' if it can. The operator then keeps the copy
    * in memory only.
@@ -85,11 +85,11 @@ export class ClusterSource {
   markerProblem = '';
   /** Why the saved copy of the spec cannot be read from its ConfigMap; '' if it can. */
   readProblem = '';
-  private record = emptySavedSpec;
+  private record = emptyLastCompleteSpec;
   private latest: ApiObject | null = null;
   private readAt = -Infinity;
 
-  constructor(private readonly options: ClusterSourceOptions) {}
+  constructor(private readonly options: ClusterResourceProviderOptions) {}
 
   /**
    * Discards the cached KvorumCluster. Call it when this operator becomes active, because another operator
@@ -156,7 +156,7 @@ export class ClusterSource {
     const { cluster, revision } = this.options;
     const body = {
       metadata: { resourceVersion: metadata?.resourceVersion ?? '' },
-      status: { ...status, ...schemaMarker(revision, this.record) },
+      status: { ...status, ...buildSchemaStatusField(revision, this.record) },
     };
     // An outdated CRD does not define the marker, so strict validation rejects the request.
     return patchStatus(this.options, 'kvorumclusters', cluster, body, { fieldValidation: 'Strict' });
@@ -169,7 +169,7 @@ export class ClusterSource {
    */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const isKnown = this.record.uid === uidOf(object);
-    this.record = isKnown ? updateSavedSpec(this.record, object, this.options.revision) : emptySavedSpec;
+    this.record = isKnown ? updateLastCompleteSpec(this.record, object, this.options.revision) : emptyLastCompleteSpec;
     [this.latest, this.readProblem] = [object, problem];
     this.options.refreshed();
   }
@@ -209,8 +209,8 @@ export class ClusterSource {
    */
   private async adopt(object: ApiObject, stored: Stored): Promise<boolean> {
     const previous = this.recordProblem === '' ? (stored.record ?? this.record) : this.record;
-    const record = updateSavedSpec(previous, object, this.options.revision);
-    if (isDeepStrictEqual(record, stored.record ?? emptySavedSpec)) this.recordProblem = '';
+    const record = updateLastCompleteSpec(previous, object, this.options.revision);
+    if (isDeepStrictEqual(record, stored.record ?? emptyLastCompleteSpec)) this.recordProblem = '';
     else {
       const response = await this.save(record, object, stored);
       if (response.type === 'done') {
@@ -227,7 +227,7 @@ export class ClusterSource {
   }
 
   private get name(): string {
-    return objectNames(this.options.cluster).specRecord;
+    return clusterObjectNames(this.options.cluster).specRecord;
   }
 
   /** Reads the saved copy of the spec from its ConfigMap. Returns null after a transient failure. */
@@ -238,11 +238,11 @@ export class ClusterSource {
       return { problem: `ConfigMap ${this.name} cannot be read: ${describeApiFailure(response)}` };
     if (response.type !== 'done') return null;
     const { metadata, data } = response.body as ConfigMap;
-    return { resourceVersion: metadata?.resourceVersion, record: parseSavedSpec(data?.[recordKey] ?? '') };
+    return { resourceVersion: metadata?.resourceVersion, record: parseLastCompleteSpec(data?.[recordKey] ?? '') };
   }
 
   private save(
-    record: SavedClusterSpec,
+    record: LastCompleteSpec,
     owner: ApiObject,
     { resourceVersion }: Stored,
   ): Promise<ApiResponse> {

@@ -3,7 +3,7 @@
  * take over without delay.
  */
 import {
-  itemsOf,
+  apiListItems,
   nameOf,
   type ApiList,
   type ApiObject,
@@ -13,7 +13,7 @@ import {
 } from './api/api-objects.js';
 import { describeApiFailure, type ClusterContext } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
-import { commonLabels, objectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
+import { commonLabels, clusterObjectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
 import { collectionPath, nodesPath, type Resource } from './api/resource-paths.js';
 
 export interface ClusterWatchesOptions extends ClusterContext {
@@ -44,7 +44,7 @@ export class ClusterWatches {
     const named = (name: string) => ({ fieldSelector: `metadata.name=${name}` });
     const labelled = { labelSelector: formatLabelSelector(workerSelector(cluster)) };
     this.clusters = this.watch('kvorumclusters', named(cluster));
-    this.statefulSets = this.watch('statefulsets', named(objectNames(cluster).workers));
+    this.statefulSets = this.watch('statefulsets', named(clusterObjectNames(cluster).workers));
     this.pods = this.watch('pods', labelled);
     this.claims = this.watch('persistentvolumeclaims', labelled);
     const servers = { labelSelector: formatLabelSelector(commonLabels(cluster, 'backups')) };
@@ -89,7 +89,7 @@ export class ClusterWatches {
     const response = await transport.request({ method: 'GET', path: nodesPath, metadataOnly: true });
     if (this.stopped) return;
     if (response.type === 'done') {
-      const nodes = itemsOf(response.body as ApiList);
+      const nodes = apiListItems(response.body as ApiList);
       this.zones = new Map(nodes.map((node) => [nameOf(node), node.metadata?.labels?.[zoneLabel] ?? '']));
     } else if (!this.hasWarnedAboutNodes) {
       this.hasWarnedAboutNodes = true;

@@ -8,7 +8,7 @@ import type { SerializedPolicy } from '../../core/protocol/messages/access-polic
 import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
 import { packageVersion } from '../../platform/metrics/process-collector.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
-import { Controller, idleTickFactor, type ControllerLogEvent } from '../controller.js';
+import { Controller, idleTickIntervalFactor, type ControllerLogEvent } from '../controller.js';
 import type {
   ControllerInbox,
   ExpectedWorker,
@@ -20,7 +20,7 @@ import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { clusterIdOf, limitsOfCluster, ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
 import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
-import { objectNames, secureDefaultsAnnotations } from './objects/object-names.js';
+import { clusterObjectNames, secureDefaultsAnnotations } from './objects/object-names.js';
 import type { ObservedController } from './objects/observed-state.js';
 import { operatorLabels } from './objects/velero.js';
 
@@ -206,7 +206,7 @@ export class ControllerHost {
     const tick = () => {
       wait(limits.tickIntervalMs);
       const state = controller.tick();
-      if (state === 'idle' && this.running === running) wait(idleTickFactor * limits.tickIntervalMs);
+      if (state === 'idle' && this.running === running) wait(idleTickIntervalFactor * limits.tickIntervalMs);
     };
     const wait = (pauseMs: number) => {
       running.cancelTick();
@@ -222,7 +222,7 @@ export class ControllerHost {
     return new ConfigMapRingStore({
       transport: this.options.transport,
       namespace: cluster.namespace,
-      name: objectNames(cluster.name).ring,
+      name: clusterObjectNames(cluster.name).ring,
       labels: operatorLabels(cluster.name),
       annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { describeApiFailure, applyRequest, type ApiTransport } from './api/api-transport.js';
+import { describeApiFailure, serverSideApplyRequest, type ApiTransport } from './api/api-transport.js';
 import { nameOf, type ApiObject } from './api/api-objects.js';
 import { crdPath, kvorumGroup } from './api/resource-paths.js';
 import { asObject, asArray } from './objects/untrusted-fields.js';
@@ -107,6 +107,6 @@ export async function applyCrd(
 ): Promise<string | null> {
   const metadata = { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) };
   const url = crdPath(nameOf(definition));
-  const response = await transport.request(applyRequest(url, { ...definition, metadata }, definitionManager));
+  const response = await transport.request(serverSideApplyRequest(url, { ...definition, metadata }, definitionManager));
   return response.type === 'done' ? null : describeApiFailure(response);
 }

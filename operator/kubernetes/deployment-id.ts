@@ -3,7 +3,7 @@
  * the UID of the namespace. It is read once, before any other reconciliation, because it is part of the
  * workers' pod template and a different value would restart all of them.
  */
-import { describeApiFailure, isNotFound, isRefused, type ClusterContext } from './api/api-transport.js';
+import { describeApiFailure, isNotFound, hasErrorStatus, type ClusterContext } from './api/api-transport.js';
 import { uidOf, type ApiObject } from './api/api-objects.js';
 import { namespacePath } from './api/resource-paths.js';
 
@@ -22,7 +22,7 @@ export class DeploymentIdResolver {
     if (response.type === 'done') {
       const uid = uidOf(response.body as ApiObject);
       if (uid !== '') this.deploymentId = uid;
-    } else if (isRefused(response, 403) || isNotFound(response, namespace)) {
+    } else if (hasErrorStatus(response, 403) || isNotFound(response, namespace)) {
       this.deploymentId = '';
       const advice =
         'a clone of this cluster could connect to its workers; upgrade the chart to grant the permission';

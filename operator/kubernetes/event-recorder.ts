@@ -6,7 +6,7 @@
 import type { EventsV1Event } from '@kubernetes/client-node';
 import type { EventType, ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
-import { itemsOf, type ApiList, type Json } from './api/api-objects.js';
+import { apiListItems, type ApiList, type Json } from './api/api-objects.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { commonLabels, formatLabelSelector } from './objects/object-names.js';
 import { collectionPath, kvorumGroup, kvorumApiVersion } from './api/resource-paths.js';
@@ -78,7 +78,7 @@ export class EventRecorder {
     const query = { labelSelector, limit: String(maxListed) };
     const response = await transport.request({ method: 'GET', path, query });
     if (response.type !== 'done') return [];
-    const events = itemsOf(response.body as ApiList) as Json<EventsV1Event>[];
+    const events = apiListItems(response.body as ApiList) as Json<EventsV1Event>[];
     return events.flatMap(({ eventTime, type, reason, note, reportingInstance }): StoredEvent[] => {
       const at = Date.parse(eventTime ?? '');
       if (Number.isNaN(at) || reportingInstance === identity.slice(0, maxInstanceLength)) return [];

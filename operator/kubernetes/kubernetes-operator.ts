@@ -7,7 +7,7 @@ import type { ClusterStatus } from '../../core/control/status/cluster-status.js'
 import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
 import type { Limits } from '../../core/limits.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { ControllerView } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
 import type { ControllerLogEvent } from '../controller.js';
 import { OperatorStats } from '../metrics/operator-stats.js';
 import { ClusterEvents } from '../events/cluster-events.js';
@@ -22,7 +22,7 @@ import { TestRestoreReconciler } from './backups/test-restore-reconciler.js';
 import { ServingCertificate } from './serving-certificate.js';
 import { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterReconciler } from './cluster-reconciler.js';
-import { ClusterSource } from './cluster-source.js';
+import { ClusterResourceProvider } from './cluster-source.js';
 import { ClusterWatches } from './cluster-watches.js';
 import { ControllerHost, type ControllerHostOptions } from './controller-host.js';
 import {
@@ -35,7 +35,7 @@ import { CrdGuard } from './crd-guard.js';
 import { EventRecorder } from './event-recorder.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { LeaseElection } from './election/lease-election.js';
-import { objectNames } from './objects/object-names.js';
+import { clusterObjectNames } from './objects/object-names.js';
 import { LeaseHolderMonitor } from './election/lease-holder-monitor.js';
 import {
   clusterIdOf,
@@ -85,7 +85,7 @@ const finishMs = 3_000;
 export class KubernetesOperator {
   private readonly watches: ClusterWatches;
   private readonly guards: ReadonlyMap<Resource, CrdGuard>;
-  private readonly source: ClusterSource;
+  private readonly source: ClusterResourceProvider;
   private readonly host: ControllerHost;
   private readonly events: EventRecorder;
   private readonly clusterKey: ClusterKeySecret;
@@ -115,7 +115,7 @@ export class KubernetesOperator {
     this.host = new ControllerHost({ ...context, keys: this.keys, onLogEvent });
     this.watches = new ClusterWatches({ ...context, changed: () => this.changed() });
     this.guards = new Map(customResources.map((resource) => [resource, this.createGuard(context, resource)]));
-    this.source = new ClusterSource({
+    this.source = new ClusterResourceProvider({
       ...context,
       revision: crdRevision(options.definitions.kvorumclusters),
       watch: this.watches.clusters,
@@ -189,7 +189,7 @@ export class KubernetesOperator {
   }
 
   /** Returns the controller's state, or null if another operator is active or the cluster does not exist. */
-  controllerView(): ControllerView | null {
+  controllerView(): ControllerStatusInput | null {
     return this.host.controller?.controllerView() ?? null;
   }
 
@@ -217,7 +217,7 @@ export class KubernetesOperator {
     const monitor = new LeaseHolderMonitor({ ...this.options, retryMs });
     return new LeaseElection({
       ...this.options,
-      name: objectNames(cluster).lease,
+      name: clusterObjectNames(cluster).lease,
       labels: operatorLabels(cluster),
       owner: () => {
         const object = this.watches.clusters.get(cluster);

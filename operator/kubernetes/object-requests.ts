@@ -1,5 +1,5 @@
 /** Requests that read or write one Kubernetes object in the operator's namespace. */
-import { fieldManager, patchRequest, type ApiContext, type ApiResponse } from './api/api-transport.js';
+import { fieldManager, mergePatchRequest, type ApiContext, type ApiResponse } from './api/api-transport.js';
 import type { Metadata } from './api/api-objects.js';
 import { collectionPath, objectPath, type Resource } from './api/resource-paths.js';
 import { withPreviousFieldNames } from './schemas/renamed-fields.js';
@@ -46,5 +46,5 @@ export function patchStatus(
 ): Promise<ApiResponse> {
   const path = `${objectPath(resource, namespace, name)}/status`;
   const status = withPreviousFieldNames(resource, body.status);
-  return transport.request(patchRequest(path, { ...body, status }, query));
+  return transport.request(mergePatchRequest(path, { ...body, status }, query));
 }

@@ -17,14 +17,14 @@ import {
   describeApiFailure,
   isNotFound,
   isPermanentFailure,
-  applyRequest,
+  serverSideApplyRequest,
   type ApiResponse,
   type ClusterContext,
 } from './api/api-transport.js';
 import { objectPath, type Resource } from './api/resource-paths.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
-import { clusterIdOf, ownedMetadata, type KvorumCluster } from './objects/cluster-spec.js';
-import { objectNames } from './objects/object-names.js';
+import { clusterIdOf, metadataOwnedByCluster, type KvorumCluster } from './objects/cluster-spec.js';
+import { clusterObjectNames } from './objects/object-names.js';
 import { getObject, saveObject } from './object-requests.js';
 
 const recheckMs = 10_000;
@@ -95,7 +95,7 @@ export class ServingCertificate {
   }
 
   private async issueWithBuiltInCa(cluster: KvorumCluster): Promise<string> {
-    const { tls, tlsAuthority } = objectNames(cluster.name);
+    const { tls, tlsAuthority } = clusterObjectNames(cluster.name);
     const now = this.options.timers.wall();
     const hosts = certificateHosts(cluster);
     const authority = await this.ensureKeyPair(cluster, tlsAuthority, {
@@ -134,9 +134,9 @@ export class ServingCertificate {
 
   /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
   private async issueWithCertManager(cluster: KvorumCluster): Promise<string> {
-    const { tls } = objectNames(cluster.name);
+    const { tls } = clusterObjectNames(cluster.name);
     const { namespace } = cluster;
-    const request = applyRequest(objectPath('certificates', namespace, tls), certificateRequest(cluster));
+    const request = serverSideApplyRequest(objectPath('certificates', namespace, tls), certificateRequest(cluster));
     const response = await this.options.transport.request(request);
     requireSuccess(response, `Certificate ${tls}`);
     const stored = await this.read('secrets', tls);
@@ -151,7 +151,7 @@ export class ServingCertificate {
   }
 
   private async publish(cluster: KvorumCluster, ca: string): Promise<void> {
-    const { ca: name } = objectNames(cluster.name);
+    const { ca: name } = clusterObjectNames(cluster.name);
     const stored = await this.read('configmaps', name);
     if (stored?.data[fields.ca] === ca) return;
     const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: ca } };
@@ -172,7 +172,7 @@ export class ServingCertificate {
     before: StoredObject | null,
     body: object,
   ): Promise<void> {
-    const metadata = { ...ownedMetadata(cluster, name), resourceVersion: before?.resourceVersion };
+    const metadata = { ...metadataOwnedByCluster(cluster, name), resourceVersion: before?.resourceVersion };
     requireSuccess(await saveObject(this.options, resource, { ...body, metadata }), name);
   }
 }

@@ -6,7 +6,7 @@ import {
 } from '../../core/control/status/cluster-status.js';
 import { reconfigurationKinds } from '../../core/control/workers/controller-stats.js';
 import { countRepairBacklog, type RepairBacklog } from '../../core/control/status/repair-backlog.js';
-import type { ControllerView } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
 import { ProgressEstimate } from '../../core/status-snapshot/progress-estimate.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import {
@@ -19,7 +19,7 @@ import type { OperatorStats } from './operator-stats.js';
 
 export interface ControllerMetricsSource {
   /** Returns the controller's state, or null on a standby operator. */
-  controllerView: () => ControllerView | null;
+  controllerView: () => ControllerStatusInput | null;
   isLeader: () => boolean;
   stats: OperatorStats;
   /** Returns the monotonic time in milliseconds. */

@@ -12,7 +12,7 @@ import {
 import { decode, encode, WireError } from '../../core/protocol/wire/wire.js';
 import { StreamDialer, type Address, type DialerOptions } from '../../platform/stream/stream-dialer.js';
 import { probeStream } from '../../platform/stream/stream-probe.js';
-import type { Member, WorkerId } from '../../core/ring/ring-record.js';
+import type { RingMember, WorkerId } from '../../core/ring/ring-record.js';
 import type { FramedStream } from '../../platform/stream/framed-stream.js';
 import type { ProbeOutcome } from '../../core/control/control-event.js';
 import type { ControllerInbox, WorkerConnections } from '../ports.js';
@@ -28,7 +28,7 @@ export class TcpWorkerConnections implements WorkerConnections {
     private readonly inbox: () => Inbox,
   ) {}
 
-  connect(workers: ReadonlyMap<WorkerId, Pick<Member, 'host' | 'peerPort'>>): void {
+  connect(workers: ReadonlyMap<WorkerId, Pick<RingMember, 'host' | 'peerPort'>>): void {
     for (const [id, dialer] of this.dialers) {
       const worker = workers.get(id);
       const { host, port } = dialer.address;

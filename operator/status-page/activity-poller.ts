@@ -7,15 +7,15 @@ import { z } from 'zod';
 import {
   latencyBucketCount,
   mergeLatencySlots,
-  timeSlotAt,
-  slotMs,
-  slotsMax,
+  latencySlotIndexAt,
+  latencySlotMs,
+  maxLatencySlots,
   type LatencySlotCounts,
 } from '../../core/status-snapshot/latency-history.js';
-import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
+import type { LatencyTimeSlot } from '../../core/status-snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import type { Clock } from '../ports.js';
-import { fetchFromProcess } from '../../platform/http/internal-client.js';
+import { fetchInternalJson } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
@@ -28,7 +28,7 @@ export type ActivityFetcher = (url: string, since: number) => Promise<unknown>;
 /** Returns a fetcher that reads the workers' `/v1/activity` endpoint. */
 export function createActivityFetcher(keys: ClusterKeys): ActivityFetcher {
   const limits = { timeoutMs: 1_000, maxBytes: 1024 * 1024 };
-  return (url, since) => fetchFromProcess(keys, { url: `${url}/v1/activity?since=${since}`, ...limits });
+  return (url, since) => fetchInternalJson(keys, { url: `${url}/v1/activity?since=${since}`, ...limits });
 }
 
 export interface PolledWorker {
@@ -81,7 +81,7 @@ export class ActivityPoller {
   }
 
   /** Returns the write latencies per time interval, merged across all workers, oldest first. */
-  slots(): LatencySlot[] {
+  slots(): LatencyTimeSlot[] {
     const bySlot = new Map<number, LatencySlotCounts[]>();
     for (const slots of this.boots.values()) {
       for (const counts of slots.values()) {
@@ -108,7 +108,7 @@ export class ActivityPoller {
   writesPerSecond(worker: WorkerId): number | null {
     if (this.fresh(worker) === null) return null;
     const wall = this.clock.wall();
-    const newest = timeSlotAt(wall);
+    const newest = latencySlotIndexAt(wall);
     let writes = 0;
     for (const [key, slots] of this.boots) {
       if (!key.startsWith(`${worker} `)) continue;
@@ -116,14 +116,14 @@ export class ActivityPoller {
         for (const [, bucketWrites] of slots.get(slot)?.counts ?? []) writes += bucketWrites;
       }
     }
-    const seconds = (wall - (newest - 1) * slotMs) / 1_000;
+    const seconds = (wall - (newest - 1) * latencySlotMs) / 1_000;
     return Math.round(writes / seconds);
   }
 
   private async pollWorker({ id, url }: PolledWorker): Promise<void> {
     const since = Math.max(0, (this.samples.get(id)?.newestSlot ?? 0) - 1);
     try {
-      const activity = parseActivity(await this.fetchActivity(url, since));
+      const activity = parseWorkerActivity(await this.fetchActivity(url, since));
       if (activity === null) return;
       const key = `${id} ${activity.run}`;
       const slots = this.boots.get(key) ?? new Map<number, LatencySlotCounts>();
@@ -142,7 +142,7 @@ export class ActivityPoller {
   }
 
   private oldestSlot(): number {
-    return timeSlotAt(this.clock.wall()) - slotsMax + 1;
+    return latencySlotIndexAt(this.clock.wall()) - maxLatencySlots + 1;
   }
 
   private prune(): void {
@@ -152,7 +152,7 @@ export class ActivityPoller {
       if (slots.size === 0) this.boots.delete(key);
     }
     for (const [id, { at }] of this.samples) {
-      if (this.clock.now() - at > slotsMax * slotMs) this.samples.delete(id);
+      if (this.clock.now() - at > maxLatencySlots * latencySlotMs) this.samples.delete(id);
     }
   }
 }
@@ -163,13 +163,13 @@ const activitySchema = z.object({
   bootId: z.unknown().optional(),
   // Workers of release 0.2.0 send `run` instead of `bootId`.
   run: z.unknown().optional(),
-  slotMs: z.literal(slotMs),
-  slots: z.array(z.object({ slot: count, failed: count, counts: bucketCounts })).max(slotsMax),
+  slotMs: z.literal(latencySlotMs),
+  slots: z.array(z.object({ slot: count, failed: count, counts: bucketCounts })).max(maxLatencySlots),
   disk: z.object({ usedBytes: count, freeBytes: count }).nullable().catch(null),
 });
 
 /** Parses a `/v1/activity` response. Returns null if it does not have the format of this release. */
-export function parseActivity(value: unknown) {
+export function parseWorkerActivity(value: unknown) {
   const { data } = activitySchema.safeParse(value);
   const run = data?.bootId ?? data?.run;
   if (data === undefined || typeof run !== 'string' || run.length > 128) return null;

@@ -7,29 +7,29 @@
 import { emptyPartitionCounts } from '../../core/control/status/cluster-status.js';
 import {
   buildStatusSnapshot,
-  type ControlSnapshot,
+  type ControllerStatusSnapshot,
 } from '../../core/control/status/build-status-snapshot.js';
-import type { ControllerView } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
 import type {
   BackupSnapshot,
   ClusterSnapshot,
   EventSnapshot,
 } from '../../core/status-snapshot/cluster-snapshot.js';
-import { slotMs, slotsMax } from '../../core/status-snapshot/latency-history.js';
+import { latencySlotMs, maxLatencySlots } from '../../core/status-snapshot/latency-history.js';
 import { diffSnapshots } from '../../core/status-snapshot/snapshot-delta.js';
 import { ProgressEstimate } from '../../core/status-snapshot/progress-estimate.js';
 import type { Timers } from '../ports.js';
 import type { ActivityPoller } from './activity-poller.js';
 
 /** The controller state from which snapshots are built. */
-export interface SnapshotSource {
+export interface StatusSnapshotSource {
   /** ID of this controller or operator. */
   controller: string;
   heartbeatTimeoutMs: number;
   /**
    * Returns the controller's state, or null if another operator is active or the cluster does not exist yet.
    */
-  controllerView: () => ControllerView | null;
+  controllerView: () => ControllerStatusInput | null;
   /** Returns the name of the active operator, or '' if it is unknown. */
   active: () => string;
   /** Returns the recent events, oldest first. */
@@ -37,13 +37,13 @@ export interface SnapshotSource {
   backup?: () => BackupSnapshot;
 }
 
-export interface SnapshotFeedOptions {
+export interface StatusSnapshotFeedOptions {
   /**
    * An ID that is unique to this process. It prevents a browser from resuming an event stream that another
    * process started.
    */
   streamId: string;
-  source: SnapshotSource;
+  source: StatusSnapshotSource;
   activities: ActivityPoller;
   timers: Timers;
 }
@@ -66,7 +66,7 @@ const lingerMs = 15_000;
 const maxChanges = 256;
 const maxChangesLength = 1024 * 1024;
 
-export class SnapshotFeed {
+export class StatusSnapshotFeed {
   private readonly watchers = new Set<() => void>();
   private snapshot: ClusterSnapshot | null = null;
   private revision = 0;
@@ -82,7 +82,7 @@ export class SnapshotFeed {
   private agesAt = -Infinity;
   private polledAt = -Infinity;
 
-  constructor(private readonly options: SnapshotFeedOptions) {}
+  constructor(private readonly options: StatusSnapshotFeedOptions) {}
 
   /** Subscribes `changed`, which is called after each snapshot. Returns a function that unsubscribes it. */
   watch(changed: () => void): () => void {
@@ -211,7 +211,7 @@ export class SnapshotFeed {
         remainingMs: roundEstimate(this.estimate.remainingMs(now, left)),
         ...(controllerView === null || source.backup === undefined ? {} : { backup: source.backup() }),
       },
-      latency: { slotMs, slotsMax, slots: activities.slots() },
+      latency: { slotMs: latencySlotMs, slotsMax: maxLatencySlots, slots: activities.slots() },
       events: [...source.events()],
       at: timers.wall(),
     };
@@ -221,7 +221,7 @@ export class SnapshotFeed {
    * Returns the time since each worker's last heartbeat. The values are refreshed only every `agesMs`,
    * because they would otherwise make every snapshot differ from the previous one.
    */
-  private agesOf({ ages }: ControlSnapshot, now: number): ClusterSnapshot['ages'] {
+  private agesOf({ ages }: ControllerStatusSnapshot, now: number): ClusterSnapshot['ages'] {
     const before = this.snapshot?.ages ?? [];
     if (now - this.agesAt < agesMs && before.length === ages.length) return before;
     this.agesAt = now;
@@ -229,7 +229,7 @@ export class SnapshotFeed {
   }
 
   /** Returns a placeholder snapshot for a process that is not running a controller. */
-  private placeholder(): ControlSnapshot {
+  private placeholder(): ControllerStatusSnapshot {
     const { source } = this.options;
     const active = source.active();
     const leads = active === source.controller;

@@ -6,10 +6,10 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Timers } from '../ports.js';
-import type { SnapshotFeed } from './snapshot-feed.js';
+import type { StatusSnapshotFeed } from './snapshot-feed.js';
 
 export interface SseClientsOptions {
-  feed: SnapshotFeed;
+  feed: StatusSnapshotFeed;
   timers: Pick<Timers, 'now'>;
   maxViewers?: number;
   /** How long a viewer may fail to read before it is disconnected, in milliseconds. */

@@ -3,14 +3,14 @@ import { buildClusterStatus } from '../../core/control/status/cluster-status.js'
 import { EventLog, type StoredEvent } from '../events/event-log.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { Timers } from '../ports.js';
-import { SnapshotFeed, type SnapshotSource } from './snapshot-feed.js';
+import { StatusSnapshotFeed, type StatusSnapshotSource } from './snapshot-feed.js';
 import { SseClients } from './sse-clients.js';
 import { ActivityPoller, type ActivityFetcher } from './activity-poller.js';
 
 export interface StatusPageOptions {
   /** An ID that is unique to this process, and identifies its event stream to browsers that reconnect. */
   streamId: string;
-  source: Omit<SnapshotSource, 'events'>;
+  source: Omit<StatusSnapshotSource, 'events'>;
   fetchActivity: ActivityFetcher;
   timers: Timers;
   /** Called with all events after each change, to persist them. */
@@ -22,7 +22,7 @@ const idlePollMs = 60_000;
 export class StatusPage {
   readonly viewers: SseClients;
   private readonly events: EventLog;
-  private readonly feed: SnapshotFeed;
+  private readonly feed: StatusSnapshotFeed;
   private readonly activities: ActivityPoller;
 
   constructor(private readonly options: StatusPageOptions) {
@@ -35,7 +35,7 @@ export class StatusPage {
       },
     );
     this.activities = new ActivityPoller(fetchActivity, timers);
-    this.feed = new SnapshotFeed({
+    this.feed = new StatusSnapshotFeed({
       streamId,
       source: { ...source, events: () => this.events.all() },
       activities: this.activities,

@@ -137,7 +137,7 @@ export const accessFields = {
     ),
 };
 
-export const accessSpec = z
+export const accessSpecSchema = z
   // `cluster` is used only on Kubernetes, where a namespace may have several clusters.
   .strictObject({ cluster: z.unknown().optional(), ...accessFields })
   .refine(

@@ -41,7 +41,7 @@ function storedName(name: AuthMode | AuditLevel): string {
 }
 
 /** Returns the policy of a cluster that is configured with an access file. */
-export function compileFilePolicy(grants: readonly AccessGrant[]): CompiledPolicy {
+export function compileAccessFilePolicy(grants: readonly AccessGrant[]): CompiledPolicy {
   return { mode: 'enforce', grants, issuers: [] };
 }
 

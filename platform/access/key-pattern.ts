@@ -1,7 +1,7 @@
 /** Key patterns in access rules: either an exact key, or a prefix followed by `*`. */
 import { Buffer } from 'node:buffer';
 import { keyBytesUpperBound } from '../../core/limits.js';
-import { rangeOfKey } from '../../core/access/permissions.js';
+import { singleKeyRange } from '../../core/access/permissions.js';
 import { rangeOfPrefix, type KeyRange } from '../../core/protocol/model/key-range.js';
 
 /** Placeholder in a pattern for the namespace of the calling ServiceAccount. */
@@ -31,5 +31,5 @@ export function validateKeyPattern(pattern: string): string {
 export function keyPatternRange(pattern: string): KeyRange {
   const isPrefix = pattern.endsWith('*');
   const bytes = Buffer.from(isPrefix ? pattern.slice(0, -1) : pattern);
-  return isPrefix ? rangeOfPrefix(bytes) : rangeOfKey(bytes);
+  return isPrefix ? rangeOfPrefix(bytes) : singleKeyRange(bytes);
 }

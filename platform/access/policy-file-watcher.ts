@@ -13,9 +13,9 @@ import { readFileSync, statSync } from 'node:fs';
 import {
   AccessDocumentError,
   parseAccessPolicy,
-  parseDocuments,
+  parsePolicyDocuments,
   type AccessGrant,
-  type ParsedDocuments,
+  type ParsedPolicyDocuments,
 } from './policy-parser.js';
 
 const pollMs = 500;
@@ -55,7 +55,7 @@ function load(file: string, previous: readonly AccessGrant[]): Load {
     const problem = `${file} cannot be read: ${message}`;
     return { grants: isMissing ? [] : previous, problem, shouldRetry: !isMissing };
   }
-  const parsed = parseDocuments(text);
+  const parsed = parsePolicyDocuments(text);
   const [first] = parsed.rejected;
   const problem = first === undefined ? '' : `${file}: ${first.reason}`;
   return { grants: [...parsed.grants, ...retained(previous, parsed)], problem, shouldRetry: false };
@@ -65,7 +65,7 @@ function load(file: string, previous: readonly AccessGrant[]): Load {
  * Returns the grants from the previous version of the policy file that stay in effect. A grant is kept if no
  * valid document has its name, and an invalid document has either the same name or an unreadable one.
  */
-function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedDocuments): AccessGrant[] {
+function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedPolicyDocuments): AccessGrant[] {
   const valid = new Set(grants.map(({ name }) => name));
   const invalid = new Set(rejected.map(({ name }) => name));
   return previous.filter(({ name }) => !valid.has(name) && (invalid.has(name) || invalid.has(null)));

@@ -2,7 +2,7 @@
 import { parseAllDocuments, type Document } from 'yaml';
 import { z } from 'zod';
 import type { PermissionRule, AccessVerb } from '../../core/access/permissions.js';
-import { accessSpec, type Subject } from './access-schema.js';
+import { accessSpecSchema, type Subject } from './access-schema.js';
 import { AccessDocumentError, isJsonObject, parseWithSchema } from './field-validation.js';
 import { keyPatternRange } from './key-pattern.js';
 import type { RateLimits } from './rate-limits.js';
@@ -24,7 +24,7 @@ export interface AccessGrant {
   limits: RateLimits | null;
 }
 
-export const maxDocumentBytes = 1024 * 1024;
+export const maxPolicyDocumentBytes = 1024 * 1024;
 const kind = 'KvorumAccess';
 const documentName = z.string().regex(/^[\w.-]{1,253}$/, 'expected letters, digits, _, . and -');
 
@@ -36,7 +36,7 @@ const accessDocument = z.strictObject({
   status: z.unknown().optional(),
 });
 
-export interface ParsedDocuments {
+export interface ParsedPolicyDocuments {
   grants: AccessGrant[];
   /**
    * The errors, one per invalid document. `name` is the document's name, or null if the name cannot be read.
@@ -49,10 +49,10 @@ export interface ParsedDocuments {
  * Parses each YAML document of an access policy file separately, so that an invalid one does not affect the
  * others. Only static tokens are allowed as subjects.
  */
-export function parseDocuments(text: string): ParsedDocuments {
-  if (text.length > maxDocumentBytes)
+export function parsePolicyDocuments(text: string): ParsedPolicyDocuments {
+  if (text.length > maxPolicyDocumentBytes)
     return { grants: [], rejected: [{ name: null, reason: 'the file is larger than 1 MiB' }] };
-  const parsed: ParsedDocuments = { grants: [], rejected: [] };
+  const parsed: ParsedPolicyDocuments = { grants: [], rejected: [] };
   const documents = parseAllDocuments(text);
   for (const [index, document] of [...documents].entries()) {
     const where = documents.length === 1 ? '' : `document ${index + 1}: `;
@@ -77,7 +77,7 @@ export function parseDocuments(text: string): ParsedDocuments {
  * @throws {@link AccessDocumentError} for the first invalid document.
  */
 export function parseAccessPolicy(text: string): AccessGrant[] {
-  const { grants, rejected } = parseDocuments(text);
+  const { grants, rejected } = parsePolicyDocuments(text);
   if (rejected[0] !== undefined) throw new AccessDocumentError(rejected[0].reason);
   return grants;
 }
@@ -128,7 +128,7 @@ export function parseGrant(value: unknown, where = ''): AccessGrant {
  * @throws {@link AccessDocumentError} if it is invalid.
  */
 export function parseGrantSpec(name: string, value: unknown, where = ''): AccessGrant {
-  const { subjects, rules, limits } = parseWithSchema(accessSpec, value, where, ['spec']);
+  const { subjects, rules, limits } = parseWithSchema(accessSpecSchema, value, where, ['spec']);
   const { requestsPerSecond = Infinity, bytesPerSecond = Infinity } = limits ?? {};
   return {
     name,

@@ -11,7 +11,7 @@ export const decryptionKeyVariable = 'KVORUM_BACKUP_IDENTITY';
 /** Environment variable with the directory of the bucket credentials. See `backup/targets/s3-target.ts`. */
 export const backupCredentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
-export const backupIdentitySetting = {
+export const backupDecryptionKeySetting = {
   backupIdentity: stringSetting({
     description: 'file with the age private key that decrypts backups',
     default: '',

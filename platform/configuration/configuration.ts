@@ -7,7 +7,7 @@
  */
 import { parse as parseYaml } from 'yaml';
 import { parseCommandLine, type ProgramDescription } from './command-line.js';
-import { acceptedSettingNames, toCurrentSettingValue } from './deprecated-settings.js';
+import { acceptedSettingNames, migrateDeprecatedValue } from './deprecated-settings.js';
 import { environmentVariableName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
 import { SettingError, type Settings, type SettingValues } from './setting.js';
 
@@ -85,7 +85,7 @@ function merge(
       const text = lookUp(name);
       if (text === undefined) return [];
       const isDeprecated = !current.includes(name);
-      const currentText = isDeprecated ? toCurrentSettingValue(key, text) : text;
+      const currentText = isDeprecated ? migrateDeprecatedValue(key, text) : text;
       return { text: currentText, origin: originOf(name), isDeprecated };
     });
     if (first === undefined) continue;

@@ -80,7 +80,7 @@ export function acceptedSettingNames(key: string): string[] {
  * Translates a setting's value from its spelling in release 0.2.0, such as `off` to `none`. A value that was
  * not renamed is returned unchanged.
  */
-export function toCurrentSettingValue(key: string, text: string): string {
+export function migrateDeprecatedValue(key: string, text: string): string {
   const values = deprecatedSettings[key]?.values ?? {};
   return Object.entries(values).find(([old]) => old === text)?.[1] ?? text;
 }
@@ -90,7 +90,7 @@ export function toCurrentSettingValue(key: string, text: string): string {
  * upgrade or a rollback, a pod may run the 0.2.0 image, which ignores the current names. A worker that ignored
  * `KVORUM_WAIT_FOR_ACCESS_POLICY` would accept unauthenticated clients.
  */
-export function withDeprecatedVariables(variables: Readonly<Record<string, string>>): Record<string, string> {
+export function addDeprecatedEnvAliases(variables: Readonly<Record<string, string>>): Record<string, string> {
   const result = { ...variables };
   for (const [key, { key: oldKey, values = {} }] of Object.entries(deprecatedSettings)) {
     const text = variables[environmentVariableNames(key)[0] ?? ''];

@@ -1,6 +1,6 @@
 /** Exposes every protocol limit as a setting, with the same name in the launcher, controller and worker. */
 import { defaultLimits, validateLimits, valueBytesUpperBound, type Limits } from '../../core/limits.js';
-import { byteSizeSetting, durationSetting, integerSetting, type Range, type Setting } from './setting.js';
+import { byteSizeSetting, durationSetting, integerSetting, type NumericRange, type Setting } from './setting.js';
 
 export type LimitSettings = { [K in keyof Limits]: Setting<number> };
 
@@ -73,7 +73,7 @@ const minimums: Partial<Record<keyof Limits, number>> = {
 const group = 'Timeouts and limits:';
 
 function limitSetting(key: keyof Limits): Setting<number> {
-  const range: Range = { min: minimums[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
+  const range: NumericRange = { min: minimums[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
   const shared = { description: descriptions[key], group, range };
   if (key.endsWith('Ms')) return durationSetting({ ...shared, defaultMs: defaultLimits[key] });
   if (/Bytes|Size|Rate/.test(key)) return byteSizeSetting({ ...shared, default: defaultLimits[key] });
@@ -98,7 +98,7 @@ const minBufferBytes = 2 * valueBytesUpperBound;
  * Command-line options that raise a cluster's size limits far enough to accept any value that a backup can
  * contain.
  */
-export const largestValueOptions: readonly string[] = [
+export const maxSizeLimitFlags: readonly string[] = [
   ...['--max-value-bytes', String(valueBytesUpperBound)],
   ...['--max-uncommitted-bytes', '--max-sync-bytes', '--max-peer-queue-bytes'].flatMap((option) => [
     option,

@@ -26,7 +26,7 @@ export interface Setting<T> {
   /** The value used if the setting is not given. */
   defaultValue: T;
   /** The allowed values of a numeric setting, for the generated reference. */
-  range?: Range | undefined;
+  range?: NumericRange | undefined;
 }
 
 export type Settings = Record<string, Setting<unknown>>;
@@ -38,22 +38,22 @@ export function defaultValues<S extends Settings>(settings: S): SettingValues<S>
   return Object.fromEntries(values) as SettingValues<S>;
 }
 
-export interface Range {
+export interface NumericRange {
   min: number;
   max: number;
 }
 
-const unbounded: Range = { min: 0, max: Number.MAX_SAFE_INTEGER };
+const unbounded: NumericRange = { min: 0, max: Number.MAX_SAFE_INTEGER };
 
 /** Checks that `value` is an integer within `range`. `format` formats the bounds in the error message. */
-function checkRange(value: number, range: Range, text: string, format: (bound: number) => string): number {
+function checkRange(value: number, range: NumericRange, text: string, format: (bound: number) => string): number {
   if (!Number.isSafeInteger(value)) throw new SettingError(`must be an integer, not '${text}'`);
   if (value >= range.min && value <= range.max) return value;
   const upperBound = range.max === Number.MAX_SAFE_INTEGER ? '' : ` and at most ${format(range.max)}`;
   throw new SettingError(`must be at least ${format(range.min)}${upperBound}, not '${text}'`);
 }
 
-export function parseInteger(text: string, range: Range = unbounded): number {
+export function parseInteger(text: string, range: NumericRange = unbounded): number {
   if (!/^\d{1,16}$/.test(text.trim())) throw new SettingError(`must be an integer, not '${text}'`);
   return checkRange(Number(text), range, text, String);
 }
@@ -62,7 +62,7 @@ const dayMs = 86_400_000;
 const durationUnits = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: dayMs } as const;
 
 /** Parses a duration such as '500ms', '1.5s', '2m', '1h' or '7d' into milliseconds, the default unit. */
-export function parseDurationMs(text: string, range: Range = unbounded): number {
+export function parseDurationMs(text: string, range: NumericRange = unbounded): number {
   const parts = /^(\d{1,12}(?:\.\d{1,6})?)\s*(ms|s|m|h|d)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'ms') as keyof typeof durationUnits;
   if (parts === null)
@@ -73,7 +73,7 @@ export function parseDurationMs(text: string, range: Range = unbounded): number 
 const byteUnits = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 } as const;
 
 /** Parses a size such as '64KiB', '8MiB' or '1GiB' into bytes, the default unit. */
-export function parseBytes(text: string, range: Range = unbounded): number {
+export function parseBytes(text: string, range: NumericRange = unbounded): number {
   const parts = /^(\d{1,16})\s*(B|KiB|MiB|GiB)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'B') as keyof typeof byteUnits;
   if (parts === null)
@@ -86,10 +86,10 @@ interface CommonOptions {
   group?: string;
 }
 
-type NumberOptions = CommonOptions & { default: number; range?: Range };
+type NumberOptions = CommonOptions & { default: number; range?: NumericRange };
 
 function defineSetting<T>(
-  options: CommonOptions & { default: T; range?: Range },
+  options: CommonOptions & { default: T; range?: NumericRange },
   placeholder: string,
   defaultText: string | null,
   parse: (text: string) => T,
@@ -112,7 +112,7 @@ export function ratioSetting(options: CommonOptions & { default: number }): Sett
 
 /** Defines a duration setting, in milliseconds. Its key must end in `Ms`. */
 export function durationSetting(
-  options: CommonOptions & { defaultMs: number; range?: Range },
+  options: CommonOptions & { defaultMs: number; range?: NumericRange },
 ): Setting<number> {
   const { defaultMs, range } = options;
   const parse = (text: string) => parseDurationMs(text, range);

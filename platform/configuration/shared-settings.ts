@@ -77,7 +77,7 @@ const origin = /^(?:\*|[a-z][a-z\d+.-]*:\/\/[^\s/?#,@]{1,253})$/i;
 const hostName = /^(?:\*|[\w.-]{1,253}|\[[\da-fA-F:.]+\])$/;
 
 /** Settings for the allowed hosts and origins of the HTTP servers. See `platform/http/origin-guard.ts`. */
-export const originSettings = {
+export const allowedOriginSettings = {
   allowedHosts: listSetting({
     description:
       'comma-separated host names, in addition to localhost, that local clients may send in the Host header; * allows all',

@@ -32,10 +32,10 @@ export const tlsSettings = {
   }),
 };
 
-export type TlsValues = CertificateFiles & { tls: TlsMode | null };
+export type TlsSettingValues = CertificateFiles & { tls: TlsMode | null };
 
 /** Returns the effective TLS mode, which defaults to `required` if a certificate is configured. */
-export function effectiveTlsMode({ tls, tlsCert }: TlsValues): TlsMode {
+export function effectiveTlsMode({ tls, tlsCert }: TlsSettingValues): TlsMode {
   return tls ?? (tlsCert === '' ? 'none' : 'required');
 }
 
@@ -45,7 +45,7 @@ export function effectiveTlsMode({ tls, tlsCert }: TlsValues): TlsMode {
  * @param generatesCertificate - Whether the caller generates a certificate if none is configured.
  */
 export function validateTlsSettings(
-  { tls, tlsCert, tlsKey }: TlsValues,
+  { tls, tlsCert, tlsKey }: TlsSettingValues,
   generatesCertificate = false,
 ): string[] {
   if ((tlsCert === '') !== (tlsKey === '')) return ['--tls-cert and --tls-key must be specified together'];

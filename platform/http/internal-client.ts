@@ -7,7 +7,7 @@ import { request, type IncomingMessage } from 'node:http';
 import { internalAuthorizationHeader } from '../access/internal-token.js';
 import { dial } from '../stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../stream/cluster-keys.js';
-import { readAtMost } from '../read-at-most.js';
+import { readStreamWithLimit } from '../read-at-most.js';
 
 export interface InternalRequest {
   url: string;
@@ -27,7 +27,7 @@ export class HttpStatusError extends Error {
 }
 
 /** Sends a GET request and returns its JSON response. Rejects with {@link HttpStatusError} unless it is a 200. */
-export async function fetchFromProcess(keys: ClusterKeys, options: InternalRequest): Promise<unknown> {
+export async function fetchInternalJson(keys: ClusterKeys, options: InternalRequest): Promise<unknown> {
   const signal = AbortSignal.timeout(options.timeoutMs);
   const { onBehalfOf } = options;
   const client: Record<string, string> = typeof onBehalfOf === 'string' ? { Authorization: onBehalfOf } : {};
@@ -73,7 +73,7 @@ async function read(response: IncomingMessage, maxBytes: number): Promise<unknow
     response.destroy();
     throw new HttpStatusError(response.statusCode ?? 0);
   }
-  const body = await readAtMost(response, maxBytes);
+  const body = await readStreamWithLimit(response, maxBytes);
   if (body === null) throw new Error(`the response is larger than ${maxBytes} bytes`);
   return JSON.parse(body.toString('utf8')) as unknown;
 }

@@ -16,7 +16,7 @@ export interface LoopbackRequest {
   origin: string | null;
 }
 
-export class LoopbackBypass {
+export class LoopbackAuthBypass {
   constructor(
     /** Whether requests on loopback connections may skip authentication. It can be changed at runtime. */
     public isEnabled: boolean,

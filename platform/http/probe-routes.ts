@@ -9,14 +9,14 @@ import { errorResponse, problemResponse, requestIdHeader, type HttpResponse } fr
 import type { RequestErrorBoundary } from './request-error-boundary.js';
 
 /** Health checks. Each returns null on success, or the reason for the failure. */
-export interface Probes {
+export interface HealthProbes {
   live(): string | null;
   ready(): string | null;
   started(): string | null;
 }
 
 export interface ProbeOptions {
-  probes: Probes;
+  probes: HealthProbes;
   metrics: Metrics;
 }
 

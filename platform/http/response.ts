@@ -2,7 +2,7 @@
  * HTTP responses as plain data, independent of the server that writes them, and error responses in the
  * problem details format (RFC 9457).
  */
-import { errorKinds, errorType, KvorumError, type ErrorCode } from '../../core/errors.js';
+import { errorKinds, errorTypeUrn, KvorumError, type ErrorCode } from '../../core/errors.js';
 
 export const requestIdHeader = 'X-Request-Id';
 
@@ -75,7 +75,7 @@ export interface ProblemDetails {
 
 export function problemDetails(code: ErrorCode, detail: string): ProblemDetails {
   const { title, status, retryable, applied } = errorKinds[code];
-  return { type: errorType(code), title, status, detail, code, retryable, applied };
+  return { type: errorTypeUrn(code), title, status, detail, code, retryable, applied };
 }
 
 export function problemResponse(

@@ -19,7 +19,7 @@ export type Labels = Record<string, string>;
  * The current reading of a metric: a single value if it has no labels, and otherwise one `[labels, value]`
  * pair per series.
  */
-export type Sample<T> = T | Iterable<readonly [labels: Labels, value: T]>;
+export type MetricSample<T> = T | Iterable<readonly [labels: Labels, value: T]>;
 
 export interface CounterMetric {
   add(labels?: Labels, amount?: number): void;
@@ -72,7 +72,7 @@ export class Metrics {
   }
 
   /** Registers a counter whose value is maintained elsewhere and read at scrape time. */
-  total(declaration: CounterDeclaration, read: () => Sample<number>): void {
+  total(declaration: CounterDeclaration, read: () => MetricSample<number>): void {
     if (declaration.perPartition && !this.perPartition) return;
     const known = labelCombinations(declaration.labels);
     const metric: Counter = new Counter({
@@ -85,7 +85,7 @@ export class Metrics {
     });
   }
 
-  gauge(declaration: GaugeDeclaration, read: () => Sample<number> | Promise<Sample<number>>): void {
+  gauge(declaration: GaugeDeclaration, read: () => MetricSample<number> | Promise<MetricSample<number>>): void {
     if (declaration.perPartition && !this.perPartition) return;
     const known = labelCombinations(declaration.labels);
     const metric: Gauge = new Gauge({
@@ -99,7 +99,7 @@ export class Metrics {
     });
   }
 
-  histogram(declaration: HistogramDeclaration, read: () => Sample<BucketHistogram>): void {
+  histogram(declaration: HistogramDeclaration, read: () => MetricSample<BucketHistogram>): void {
     new ExternalHistogram(declaration, this.register(declaration), read);
   }
 
@@ -123,7 +123,7 @@ class ExternalHistogram extends Histogram {
   constructor(
     private readonly declaration: HistogramDeclaration,
     register: { name: string; help: string; labelNames: string[]; registers: Registry[] },
-    private readonly read: () => Sample<BucketHistogram>,
+    private readonly read: () => MetricSample<BucketHistogram>,
   ) {
     super({ ...register, buckets: [...declaration.buckets] });
   }
@@ -155,7 +155,7 @@ function toLines(name: string, labels: Labels, distribution: BucketHistogram) {
   ];
 }
 
-function samples<T extends number | BucketHistogram>(sample: Sample<T>): Iterable<readonly [Labels, T]> {
+function samples<T extends number | BucketHistogram>(sample: MetricSample<T>): Iterable<readonly [Labels, T]> {
   return typeof sample === 'number' || sample instanceof BucketHistogram ? [[{}, sample]] : sample;
 }
 

@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { BucketHistogram, latencyBuckets } from '../../core/histogram.js';
-import { msToAlignedTime } from '../time/aligned-timer.js';
-import { flushCount } from '../time/end-of-tick.js';
+import { msUntilNextAlignedTick } from '../time/aligned-timer.js';
+import { endOfTickFlushCounter } from '../time/end-of-tick.js';
 import { processMetrics } from './process-metrics.js';
 import type { LogCounts } from '../logger.js';
 import type { Metrics } from './metrics.js';
@@ -24,14 +24,14 @@ export function registerProcessMetrics(metrics: Metrics, logged: LogCounts): voi
   metrics.histogram(processMetrics.eventLoopDelay, () => delays);
   if (metrics.enabled) probeEventLoop(delays);
   metrics.total(processMetrics.eventLoopActive, () => performance.eventLoopUtilization().active / 1_000);
-  metrics.total(processMetrics.turns, () => flushCount.count);
+  metrics.total(processMetrics.turns, () => endOfTickFlushCounter.count);
   metrics.total(processMetrics.logged, () =>
     Object.entries(logged).map(([level, count]) => [{ level }, count] as const),
   );
 }
 
 function probeEventLoop(delays: BucketHistogram): void {
-  const waitMs = msToAlignedTime(probeMs);
+  const waitMs = msUntilNextAlignedTick(probeMs);
   const expected = performance.now() + waitMs;
   const timer = setTimeout(() => {
     delays.record(Math.max(0, performance.now() - expected) / 1_000);

@@ -8,7 +8,7 @@
  * chunk. Memory is allocated only for bytes that have arrived, never for a declared length.
  */
 import { getUint32 } from '../../core/protocol/wire/big-endian.js';
-import { allocate, allocateCopy } from '../../core/protocol/wire/byte-arena.js';
+import { allocateArenaBytes, copyIntoArena } from '../../core/protocol/wire/byte-arena.js';
 import { WireError } from '../../core/protocol/wire/wire.js';
 
 export const streamFormatVersion = 1;
@@ -65,7 +65,7 @@ export class FrameParser {
       const length = this.checkLength(getUint32(chunk, offset));
       const end = offset + lengthBytes + length;
       if (end > chunk.length) break;
-      const shouldContinue = onFrame(allocateCopy(chunk.subarray(offset + lengthBytes, end)));
+      const shouldContinue = onFrame(copyIntoArena(chunk.subarray(offset + lengthBytes, end)));
       offset = end;
       if (!shouldContinue) return chunk.length;
     }
@@ -83,7 +83,7 @@ export class FrameParser {
         this.payloadBytes = this.readLength();
       }
       if (this.buffered < this.payloadBytes) return;
-      const payload = allocate(this.payloadBytes);
+      const payload = allocateArenaBytes(this.payloadBytes);
       this.consumeInto(payload, payload.length);
       this.payloadBytes = -1;
       if (!onFrame(payload)) return;
@@ -96,7 +96,7 @@ export class FrameParser {
     const rest = this.chunks[last];
     if (rest === undefined) return;
     const from = last === 0 ? this.consumed : 0;
-    this.chunks[last] = allocateCopy(rest.subarray(from));
+    this.chunks[last] = copyIntoArena(rest.subarray(from));
     if (last === 0) this.consumed = 0;
   }
 

@@ -9,7 +9,7 @@
  */
 import { messageBytesMax } from '../../core/protocol/wire/message-fields.js';
 import { WireError, type Codec } from '../../core/protocol/wire/wire.js';
-import { receiveBytes } from '../shared-read-buffer.js';
+import { subscribeToSocketData } from '../shared-read-buffer.js';
 import { BulkSendQueue } from './bulk-queue.js';
 import { FrameParser, preamble, type ConnectionPurpose } from './frame-parser.js';
 import { OutgoingFrames } from './outgoing-frames.js';
@@ -76,7 +76,7 @@ export function createStreamSettings(
   return { maxQueueBytes, idleTimeoutMs, now, endOfTick, keepalive, traffic };
 }
 
-export interface StreamClosure {
+export interface StreamCloseInfo {
   reason: CloseReason;
   /** Additional information for the log. */
   detail: string;
@@ -86,7 +86,7 @@ export interface StreamHandler {
   /** Handles a received frame. Throws WireError if it is malformed, which closes the connection. */
   frame(payload: Uint8Array): void;
   /** Called once when the connection closes, and never from within a send call. */
-  closed(end: StreamClosure): void;
+  closed(end: StreamCloseInfo): void;
 }
 
 export class FramedStream {
@@ -120,7 +120,7 @@ export class FramedStream {
     this.sentAt = now;
     settings.keepalive.add(this);
     socket.setNoDelay(true);
-    receiveBytes(socket, (chunk) => this.receive(chunk));
+    subscribeToSocketData(socket, (chunk) => this.receive(chunk));
     socket.on('end', () => this.finish('ended', ''));
     socket.on('error', (error) => this.finish('failed', error.message));
     socket.on('close', () => this.finish('ended', ''));

@@ -1,13 +1,13 @@
 /**
- * The handshake of peer connections. The first frame in each direction is a `Hello` that identifies the
+ * The handshake of peer connections. The first frame in each direction is a `HandshakeHello` that identifies the
  * sender. If the two ends are incompatible, the connection is rejected before any other frame is processed.
  */
-import { helloCodec, protocolVersion, type Hello } from '../../core/protocol/messages/peer-message.js';
+import { helloCodec, protocolVersion, type HandshakeHello } from '../../core/protocol/messages/peer-message.js';
 import { parseDeploymentId, isSameDeployment } from '../../core/protocol/model/boot-id.js';
 import { decode, encode, Reader, u16 } from '../../core/protocol/wire/wire.js';
 
-/** The identity that this process sends in its `Hello`. */
-export type HandshakeIdentity = Omit<Hello, 'protocolVersion' | 'seen'>;
+/** The identity that this process sends in its `HandshakeHello`. */
+export type HandshakeIdentity = Omit<HandshakeHello, 'protocolVersion' | 'seen'>;
 
 /** Reasons for rejecting a peer connection. */
 export const handshakeRejections = [
@@ -31,30 +31,30 @@ export const handshakeRejections = [
 ] as const;
 export type HandshakeRejection = (typeof handshakeRejections)[number];
 
-/** The peer's `Hello` cannot be parsed because it uses a different protocol version. */
+/** The peer's `HandshakeHello` cannot be parsed because it uses a different protocol version. */
 export class ProtocolVersionError extends Error {
   override readonly name = 'ProtocolVersionError';
 }
 
-export function encodeHello(self: HandshakeIdentity, seen: Hello['seen']): Uint8Array {
+export function encodeHandshakeHello(self: HandshakeIdentity, seen: HandshakeHello['seen']): Uint8Array {
   return encode(helloCodec, { protocolVersion, ...self, seen });
 }
 
 /**
- * Encodes the `Hello` message for a peer that does not belong to this cluster. It discloses only the protocol
+ * Encodes the `HandshakeHello` message for a peer that does not belong to this cluster. It discloses only the protocol
  * version and this process's role.
  */
-export function encodeAnonymousHello({ role }: HandshakeIdentity): Uint8Array {
+export function encodeRedactedHandshakeHello({ role }: HandshakeIdentity): Uint8Array {
   const anonymous = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
   return encode(helloCodec, { protocolVersion, role, ...anonymous, seen: null });
 }
 
 /**
- * Parses a `Hello`.
+ * Parses a `HandshakeHello`.
  *
  * @throws ProtocolVersionError if it has a different protocol version, or WireError if it is malformed.
  */
-export function parseHello(payload: Uint8Array): Hello {
+export function parseHandshakeHello(payload: Uint8Array): HandshakeHello {
   const version = u16.read(new Reader(payload));
   if (version !== protocolVersion) {
     throw new ProtocolVersionError(`the peer uses protocol version ${version}, expected ${protocolVersion}`);
@@ -63,7 +63,7 @@ export function parseHello(payload: Uint8Array): Hello {
 }
 
 /** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
-export function validateHello(self: HandshakeIdentity, hello: Hello): HandshakeRejection | null {
+export function validateHandshakeHello(self: HandshakeIdentity, hello: HandshakeHello): HandshakeRejection | null {
   if (hello.clusterId !== self.clusterId) return 'cluster_mismatch';
   if (!isSameDeployment(parseDeploymentId(self.runId), parseDeploymentId(hello.runId)))
     return 'deployment_mismatch';
@@ -75,12 +75,12 @@ export function validateHello(self: HandshakeIdentity, hello: Hello): HandshakeR
  * Checks the response on an outgoing connection to the worker `expectedId`. Returns a rejection reason, or
  * null.
  */
-export function validateHelloResponse(
+export function validateHandshakeResponse(
   self: HandshakeIdentity,
-  hello: Hello,
+  hello: HandshakeHello,
   expectedId: string,
 ): HandshakeRejection | null {
-  const rejection = validateHello(self, hello);
+  const rejection = validateHandshakeHello(self, hello);
   if (rejection !== null) return rejection;
   if (hello.role !== 'worker') return 'unexpected_role';
   return hello.id === expectedId ? null : 'unexpected_id';

@@ -8,17 +8,17 @@
 import { withJitter } from '../random.js';
 import { dial } from './transport.js';
 import type { ClusterKeys } from './cluster-keys.js';
-import { FramedStream, type StreamClosure, type StreamSettings } from './framed-stream.js';
+import { FramedStream, type StreamCloseInfo, type StreamSettings } from './framed-stream.js';
 import {
-  encodeHello,
-  validateHelloResponse,
+  encodeHandshakeHello,
+  validateHandshakeResponse,
   ProtocolVersionError,
-  parseHello,
+  parseHandshakeHello,
   type HandshakeRejection,
   type HandshakeIdentity,
 } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
-import type { Hello } from '../../core/protocol/messages/peer-message.js';
+import type { HandshakeHello } from '../../core/protocol/messages/peer-message.js';
 import type { Logger } from '../logger.js';
 import type { StreamMetrics } from './stream-metrics.js';
 
@@ -33,7 +33,7 @@ export interface DialerOptions {
   settings: StreamSettings;
   connectTimeoutMs: number;
   /**
-   * Timeout from the TCP connect until the peer's `Hello` is received. The idle timeout also applies
+   * Timeout from the TCP connect until the peer's `HandshakeHello` is received. The idle timeout also applies
    * meanwhile.
    */
   helloTimeoutMs: number;
@@ -46,9 +46,9 @@ export interface DialerHandler {
    * Returns the identity of the peer's latest boot (process start) that this process has recorded, if any. It
    * is sent to the peer in the handshake.
    */
-  seen(): Hello['seen'];
+  seen(): HandshakeHello['seen'];
   /** Called after a successful handshake. The callee must set the connection's handler. */
-  opened(stream: FramedStream, hello: Hello): void;
+  opened(stream: FramedStream, hello: HandshakeHello): void;
 }
 
 const retryMs = 50;
@@ -97,7 +97,7 @@ export class StreamDialer {
    * Schedules a reconnect. The code that took over the established connection must call this when the
    * connection closes.
    */
-  onClosed({ reason, detail }: StreamClosure): void {
+  onClosed({ reason, detail }: StreamCloseInfo): void {
     this.stream = null;
     this.options.metrics.countClosed(reason);
     this.options.logger.info('peer connection closed', { peer: this.expectedId, reason, detail });
@@ -124,19 +124,19 @@ export class StreamDialer {
       },
     });
     this.stream = stream;
-    stream.sendFrame(encodeHello(self, this.handler.seen()));
+    stream.sendFrame(encodeHandshakeHello(self, this.handler.seen()));
   }
 
   private onHello(stream: FramedStream, payload: Uint8Array, timer: HandshakeTimer): void {
-    let hello: Hello;
+    let hello: HandshakeHello;
     try {
-      hello = parseHello(payload);
+      hello = parseHandshakeHello(payload);
     } catch (error) {
       if (!(error instanceof ProtocolVersionError)) throw error;
       this.reject(stream, 'version_mismatch', error.message);
       return;
     }
-    const rejection = validateHelloResponse(this.options.self, hello, this.expectedId);
+    const rejection = validateHandshakeResponse(this.options.self, hello, this.expectedId);
     if (rejection !== null) {
       const detail = `the peer identifies as ${hello.role} ${hello.id} of cluster ${hello.clusterId}`;
       this.reject(stream, rejection, detail);
@@ -158,7 +158,7 @@ export class StreamDialer {
     stream.close('refused', `${rejection}: ${detail}`);
   }
 
-  private onHandshakeFailed({ reason, detail }: StreamClosure): void {
+  private onHandshakeFailed({ reason, detail }: StreamCloseInfo): void {
     this.stream = null;
     if (reason === 'malformed' || reason === 'refused') this.options.metrics.countClosed(reason);
     const failure = `${reason} ${detail}`;

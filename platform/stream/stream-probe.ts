@@ -5,10 +5,10 @@
 import { dial } from './transport.js';
 import { FramedStream } from './framed-stream.js';
 import {
-  encodeHello,
-  validateHelloResponse,
+  encodeHandshakeHello,
+  validateHandshakeResponse,
   ProtocolVersionError,
-  parseHello,
+  parseHandshakeHello,
   type HandshakeIdentity,
 } from './handshake.js';
 import type { ProbeOutcome } from '../../core/control/control-event.js';
@@ -48,14 +48,14 @@ export function probeStream(
         if (outcome === null && attempt + 1 < keys.all.length) connect(attempt + 1);
       },
     });
-    stream.sendFrame(encodeHello(self, null));
+    stream.sendFrame(encodeHandshakeHello(self, null));
   };
   connect(0);
 }
 
 function isExpected(payload: Uint8Array, self: HandshakeIdentity, expectedId: string): boolean {
   try {
-    return validateHelloResponse(self, parseHello(payload), expectedId) === null;
+    return validateHandshakeResponse(self, parseHandshakeHello(payload), expectedId) === null;
   } catch (error) {
     if (error instanceof ProtocolVersionError) return false;
     throw error;

@@ -1,22 +1,22 @@
 /**
- * Accepts peer connections: reads the peer's `Hello`, responds with its own, and lets the handler accept or
+ * Accepts peer connections: reads the peer's `HandshakeHello`, responds with its own, and lets the handler accept or
  * reject the peer. The response is sent even on rejection, so that both sides can log the reason, but a peer
  * from another cluster receives a blank one. A probe connection is closed after the response.
  */
 import { createServer, type Server, type Socket } from 'node:net';
-import { listenOn } from '../listen.js';
+import { listenOnAddress } from '../listen.js';
 import { acceptPeer } from './transport.js';
 import { FramedStream } from './framed-stream.js';
 import {
-  encodeAnonymousHello,
-  encodeHello,
-  validateHello,
+  encodeRedactedHandshakeHello,
+  encodeHandshakeHello,
+  validateHandshakeHello,
   ProtocolVersionError,
-  parseHello,
+  parseHandshakeHello,
   type HandshakeRejection,
 } from './handshake.js';
 import { HandshakeTimer } from './handshake-timer.js';
-import type { Hello } from '../../core/protocol/messages/peer-message.js';
+import type { HandshakeHello } from '../../core/protocol/messages/peer-message.js';
 import type { Address, DialerOptions } from './stream-dialer.js';
 
 /**
@@ -30,14 +30,14 @@ export interface StreamServerHandler {
    * Returns the identity of the peer's latest boot (process start) that this process has recorded, if any. It
    * is sent to the peer in the handshake.
    */
-  seen(hello: Hello): Hello['seen'];
-  /** Runs checks in addition to `validateHello`. Returns the reason for rejecting the peer, or null. */
-  validate(hello: Hello): HandshakeRejection | null;
+  seen(hello: HandshakeHello): HandshakeHello['seen'];
+  /** Runs checks in addition to `validateHandshakeHello`. Returns the reason for rejecting the peer, or null. */
+  validate(hello: HandshakeHello): HandshakeRejection | null;
   /**
    * Called after a successful handshake. The callee must set the connection's handler, and later record its
    * closing in the metrics.
    */
-  opened(stream: FramedStream, hello: Hello): void;
+  opened(stream: FramedStream, hello: HandshakeHello): void;
 }
 
 const maxConnections = 2_048;
@@ -57,7 +57,7 @@ export class StreamServer {
 
   /** Starts listening and resolves with the bound port. Rejects if the address cannot be bound. */
   async listen(address: Address): Promise<number> {
-    const port = await listenOn(this.server, address.host, address.port);
+    const port = await listenOnAddress(this.server, address.host, address.port);
     this.server.on('error', (error) => {
       this.options.logger.error('failed to accept peer connection', { reason: error.message });
     });
@@ -104,18 +104,18 @@ export class StreamServer {
 
   private onHello(stream: FramedStream, payload: Uint8Array, done: () => void): void {
     const { self } = this.options;
-    let hello: Hello;
+    let hello: HandshakeHello;
     try {
-      hello = parseHello(payload);
+      hello = parseHandshakeHello(payload);
     } catch (error) {
       if (!(error instanceof ProtocolVersionError)) throw error;
-      stream.sendFrame(encodeAnonymousHello(self));
+      stream.sendFrame(encodeRedactedHandshakeHello(self));
       this.reject(stream, 'version_mismatch', error.message);
       return;
     }
-    const mismatch = validateHello(self, hello);
+    const mismatch = validateHandshakeHello(self, hello);
     const isMember = mismatch === null || mismatch === 'duplicate_id';
-    stream.sendFrame(isMember ? encodeHello(self, this.handler.seen(hello)) : encodeAnonymousHello(self));
+    stream.sendFrame(isMember ? encodeHandshakeHello(self, this.handler.seen(hello)) : encodeRedactedHandshakeHello(self));
     if (stream.purpose === 'probe') {
       stream.close('stopped');
       return;

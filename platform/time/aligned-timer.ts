@@ -9,16 +9,16 @@
  * Returns the milliseconds until the next aligned time. The result is between 0.25 and 1.25 periods, so that
  * a timer that fires slightly early does not fire twice for the same period.
  */
-export function msToAlignedTime(intervalMs: number, wall = Date.now()): number {
+export function msUntilNextAlignedTick(intervalMs: number, wall = Date.now()): number {
   const remaining = intervalMs - (wall % intervalMs);
   return remaining < intervalMs / 4 ? remaining + intervalMs : remaining;
 }
 
 /** Calls `run` at each aligned time, skipping missed ones. Returns a function that stops the timer. */
 export function startAlignedTimer(run: () => void, intervalMs: number): () => void {
-  let timer = setTimeout(fire, msToAlignedTime(intervalMs));
+  let timer = setTimeout(fire, msUntilNextAlignedTick(intervalMs));
   function fire(): void {
-    timer = setTimeout(fire, msToAlignedTime(intervalMs));
+    timer = setTimeout(fire, msUntilNextAlignedTick(intervalMs));
     run();
   }
   return () => clearTimeout(timer);

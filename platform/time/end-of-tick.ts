@@ -9,7 +9,7 @@
  * Under load, the batch is postponed while the event loop's socket polls keep finding new input, so that more
  * requests share each write. It runs as soon as a poll finds nothing, or after `maxPolls` polls.
  */
-import { socketReadCount } from '../shared-read-buffer.js';
+import { socketReadCounter } from '../shared-read-buffer.js';
 
 /**
  * Maximum number of socket polls per batch. A higher value gives larger batches but increases tail latency.
@@ -17,7 +17,7 @@ import { socketReadCount } from '../shared-read-buffer.js';
 const maxPolls = 4;
 
 /** Counts the batches of deferred work that this process has run at the end of an event loop iteration. */
-export const flushCount = { count: 0 };
+export const endOfTickFlushCounter = { count: 0 };
 
 export class EndOfTickScheduler {
   private work: (() => void)[] = [];
@@ -52,7 +52,7 @@ export class EndOfTickScheduler {
     if (this.scheduled) return;
     this.scheduled = true;
     this.pollsLeft = maxPolls;
-    this.previousReadCount = socketReadCount.count;
+    this.previousReadCount = socketReadCounter.count;
     setImmediate(this.pollAgain);
   }
 
@@ -63,8 +63,8 @@ export class EndOfTickScheduler {
   private readonly pollAgain = (): void => {
     this.pollsLeft -= 1;
     const isFirst = this.pollsLeft === maxPolls - 1;
-    if (this.pollsLeft > 0 && (isFirst || socketReadCount.count !== this.previousReadCount)) {
-      this.previousReadCount = socketReadCount.count;
+    if (this.pollsLeft > 0 && (isFirst || socketReadCounter.count !== this.previousReadCount)) {
+      this.previousReadCount = socketReadCounter.count;
       setImmediate(this.pollAgain);
     } else {
       this.run();
@@ -72,7 +72,7 @@ export class EndOfTickScheduler {
   };
 
   private readonly run = (): void => {
-    flushCount.count += 1;
+    endOfTickFlushCounter.count += 1;
     this.settle();
     if (this.finalTasks.length > 0) {
       const { finalTasks } = this;

@@ -2,7 +2,7 @@
  * Ticks a state machine at a fixed interval, and at a longer one while it reports that it is idle, because
  * each wakeup costs an idle process CPU time.
  */
-import { msToAlignedTime } from './aligned-timer.js';
+import { msUntilNextAlignedTick } from './aligned-timer.js';
 
 export interface TickRate {
   everyMs: number;
@@ -49,6 +49,6 @@ export class Ticker {
     // Clear the flag first, so that a tick that calls `wake` does not schedule a second timer.
     this.isIdle = false;
     this.isIdle = this.tick() === 'idle';
-    this.wait(this.isIdle ? msToAlignedTime(idleMs) : everyMs);
+    this.wait(this.isIdle ? msUntilNextAlignedTick(idleMs) : everyMs);
   };
 }

@@ -17,7 +17,7 @@ export class CertificateError extends Error {
   override readonly name = 'CertificateError';
 }
 
-export interface CertificateListener {
+export interface CertificateReloadListener {
   /**
    * Called when a new certificate takes effect. `expiresAt` is its expiry time in milliseconds since the Unix
    * epoch.
@@ -110,7 +110,7 @@ export class ServerCertificate {
    * Loads the files, then keeps polling them. Reports every change to `listener`, and each distinct error
    * once.
    */
-  watch(listener: CertificateListener): void {
+  watch(listener: CertificateReloadListener): void {
     let lastError = '';
     const poll = () => {
       try {

@@ -3,7 +3,7 @@
  * hold the only copy of the last acknowledged writes, which must never be deleted automatically.
  */
 import type { Version } from '../../core/protocol/model/operation.js';
-import { epochAt } from '../../core/replication/state/partition-log.js';
+import { epochAtLogPosition } from '../../core/replication/state/partition-log.js';
 import { formatVersion, type Finding, type HistoryCall } from './checkers/history.js';
 import type { LogView } from './storage/storage-engine.js';
 import type { WorkerNode } from './worker-node.js';
@@ -74,5 +74,5 @@ export class AbandonedDisks {
 }
 
 function holds(log: LogView | null | undefined, { epoch, seq }: Version): boolean {
-  return log !== null && log !== undefined && seq <= log.lastSeq && epochAt(log.epochStarts, seq) === epoch;
+  return log !== null && log !== undefined && seq <= log.lastSeq && epochAtLogPosition(log.epochStarts, seq) === epoch;
 }

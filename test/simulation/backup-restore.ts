@@ -4,19 +4,19 @@
  * it survives. The surviving history must be linearizable.
  */
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
-import { rewriteResultEpoch, rewriteValueEpoch } from '../../core/backup/version-rewrite.js';
+import { rewriteTransactionResultEpoch, rewriteExpiryRecordEpoch } from '../../core/backup/version-rewrite.js';
 import {
   isSameRestoreCommand,
-  type FoundBackup,
+  type RestoreSourceBackup,
   type RestoreCommand,
   type RestoreState,
 } from '../../core/backup/restore-message.js';
-import { entryChanges, entryResult, packChanges } from '../../core/protocol/wire/entry-changes.js';
-import { encodeEntry, entryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
+import { decodeLogEntryChanges, readEntryTransactionResult, encodeLogEntryChanges } from '../../core/protocol/wire/entry-changes.js';
+import { encodeEntry, decodeEntryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
 import type { Version } from '../../core/protocol/model/operation.js';
-import { latestFormat } from '../../core/ring/data-format.js';
+import { latestDataFormat } from '../../core/ring/data-format.js';
 import { hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
-import type { Restorer } from '../../node/ports.js';
+import type { BackupRestorer } from '../../node/ports.js';
 import { checksum } from '../../platform/checksum.js';
 import type { HistoryCall } from './checkers/history.js';
 import { present } from './present.js';
@@ -163,7 +163,7 @@ export class BackupRestore extends ClusterRollback {
     return { ...copy, precondition: { type, versions: versions?.map(renew) ?? null } };
   }
 
-  override restorerOf(run: WorkerRun): Restorer {
+  override restorerOf(run: WorkerRun): BackupRestorer {
     return { advance: (_wanted, order) => this.take(run, order) };
   }
 
@@ -186,7 +186,7 @@ export class BackupRestore extends ClusterRollback {
     return { failed: '', found, made: { ...order, loaded: 0, storeId: '' } };
   }
 
-  private found(): FoundBackup {
+  private found(): RestoreSourceBackup {
     const { wallMs, positions } = present(this.cut ?? undefined);
     const highestEpoch = Math.max(...positions.map(({ epoch }) => epoch));
     const times = { instantMs: wallMs, endedAtMs: wallMs };
@@ -204,7 +204,7 @@ export class BackupRestore extends ClusterRollback {
       const entries = Array.from({ length: atSeq }, (_, index) =>
         entryInEpoch(present(this.committed.get(partition)?.get(index + 1)), epoch),
       );
-      source.apply([{ partition, entries }], latestFormat());
+      source.apply([{ partition, entries }], latestDataFormat());
       const { handle } = source.openSnapshot(partition);
       const { rows, last } = source.readSnapshot(handle, Infinity);
       source.closeSnapshot(handle);
@@ -258,14 +258,14 @@ function stateOf({ order, storeId }: MadeStore): RestoreState['made'] {
 }
 
 function entryInEpoch(entry: Entry, epoch: number): Entry {
-  const content = entryContent(entry);
+  const content = decodeEntryContent(entry);
   const { kind, key, value } = content;
-  let renewed = kind === 'put' ? rewriteValueEpoch(key, value, epoch) : value;
+  let renewed = kind === 'put' ? rewriteExpiryRecordEpoch(key, value, epoch) : value;
   if (isMultiKeyEntry(entry)) {
-    const changes = entryChanges(entry).map((change) => {
-      return { ...change, value: rewriteValueEpoch(change.key, change.value, epoch) };
+    const changes = decodeLogEntryChanges(entry).map((change) => {
+      return { ...change, value: rewriteExpiryRecordEpoch(change.key, change.value, epoch) };
     });
-    renewed = packChanges(changes, rewriteResultEpoch(entryResult(entry), epoch));
+    renewed = encodeLogEntryChanges(changes, rewriteTransactionResultEpoch(readEntryTransactionResult(entry), epoch));
   }
   return encodeEntry({ ...content, version: { epoch, seq: entry.seq }, value: renewed }, checksum);
 }

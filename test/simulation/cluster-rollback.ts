@@ -5,7 +5,7 @@
  */
 import type { Entry } from '../../core/protocol/wire/entry.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { Restorer } from '../../node/ports.js';
+import type { BackupRestorer } from '../../node/ports.js';
 import type { HistoryCall } from './checkers/history.js';
 import type { StorageImage } from './storage/storage-engine.js';
 import type { WorkerRun } from './worker-node.js';
@@ -55,7 +55,7 @@ export class ClusterRollback {
     return undefined;
   }
 
-  restorerOf(_run: WorkerRun): Restorer | undefined {
+  restorerOf(_run: WorkerRun): BackupRestorer | undefined {
     return undefined;
   }
 

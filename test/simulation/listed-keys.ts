@@ -6,7 +6,7 @@ import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
 import { toKeyString } from '../../core/protocol/wire/entry.js';
 import type { RangeQuery } from '../../core/protocol/model/range-query.js';
 import type { RangeChunk } from '../../core/protocol/messages/range-read.js';
-import { rangePredicate } from '../../core/replication/primary/range-merge.js';
+import { createKeyRangePredicate } from '../../core/replication/primary/range-merge.js';
 import type { ReadResult } from './checkers/history.js';
 import type { Random } from './random.js';
 import { valueText } from './storage/value-text.js';
@@ -34,7 +34,7 @@ export function impliedReads(
   keys: number,
 ): { key: string; result: ReadResult }[] {
   const end = isReverse ? range.end : (next ?? range.end);
-  const isOnPage = rangePredicate({ start: isReverse ? (next ?? range.start) : range.start, end });
+  const isOnPage = createKeyRangePredicate({ start: isReverse ? (next ?? range.start) : range.start, end });
   const found = new Map(rows.map((row) => [toKeyString(row.key), row]));
   return Array.from({ length: keys }, (_, index) => `k${index + 1}`)
     .filter(isOnPage)

@@ -3,7 +3,7 @@
  * usually recoverable: one worker has the latest configurations on disk, and the others can confirm that no
  * later one matters. Otherwise a simulated administrator confirms the possible data loss.
  */
-import { fenceQuorum, hasIdentity, hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
+import { fenceQuorumSize, includesReplica, hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
 import type { Nemesis } from './nemesis.js';
 import type { Random } from './random.js';
 import type { WorkerNode } from './worker-node.js';
@@ -134,7 +134,7 @@ export class RingLoss {
         const promised = engine?.storeId === storeId ? engine.logView(partition)?.promisedEpoch : undefined;
         return (promised ?? 0) <= copy.epochCounter;
       });
-      return unaware.length < fenceQuorum(voters.length);
+      return unaware.length < fenceQuorumSize(voters.length);
     });
   }
 
@@ -151,6 +151,6 @@ function hasNewVoters(before: RingRecord | null, after: RingRecord): boolean {
   if (before === null) return false;
   return after.partitions.some(({ voters }, partition) => {
     const known = before.partitions[partition]?.voters ?? [];
-    return voters.some((voter) => !hasIdentity(known, voter));
+    return voters.some((voter) => !includesReplica(known, voter));
   });
 }

@@ -1,5 +1,5 @@
 /** Determines which disk losses the cluster guarantees to tolerate. */
-import { fenceQuorum, type PartitionRecord } from '../../core/ring/ring-record.js';
+import { fenceQuorumSize, type PartitionRecord } from '../../core/ring/ring-record.js';
 import type { WorkerNode } from './worker-node.js';
 import type { World } from './world.js';
 
@@ -15,5 +15,5 @@ function mayLoseVoter(world: World, node: WorkerNode, partition: number, record:
     ({ id, storeId }) => id !== node.id && world.isLost(id, storeId, partition),
   ).length;
   const isVoter = record.voters.some(({ id }) => id === node.id);
-  return !isVoter || lost + 1 <= record.voters.length - fenceQuorum(record.voters.length);
+  return !isVoter || lost + 1 <= record.voters.length - fenceQuorumSize(record.voters.length);
 }

@@ -8,11 +8,11 @@ import {
   workerReportFrameCodec,
   type WorkerReport,
 } from '../../core/protocol/messages/control-message.js';
-import type { PeerBoot, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
 import { peerFrameCodec } from '../../core/protocol/messages/peer-codec.js';
 import { hasCapability } from '../../core/protocol/model/boot-id.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
-import { isServing } from '../../core/replication/primary/read-lease.js';
+import { isServingPrimary } from '../../core/replication/primary/read-lease.js';
 import { Gateway } from '../../node/cluster/coordinator/gateway.js';
 import { checksum } from '../../platform/checksum.js';
 import type { WorkerLogEvent } from '../../node/ports.js';
@@ -123,7 +123,7 @@ export class WorkerRun implements Endpoint {
   readonly place: string;
   readonly process: SimulatedProcess;
   readonly wanted = new Set<string>();
-  readonly identity: PeerBoot;
+  readonly identity: PeerBootRecord;
   readonly worker: Worker;
   readonly gateway: Gateway;
   /** The serialized restore command in progress; '' if there is none. */
@@ -332,7 +332,7 @@ export class WorkerRun implements Endpoint {
     for (const replica of this.worker.inspect()) {
       this.world.invariants.observeMemoryState(this.identity, {
         partition: replica.partition,
-        servingEpoch: isServing(replica) ? (replica.leader?.epoch ?? 0) : 0,
+        servingEpoch: isServingPrimary(replica) ? (replica.leader?.epoch ?? 0) : 0,
         promisedEpoch: replica.promisedEpoch,
         syncedEpoch: replica.log.syncedEpoch,
         lastSeq: replica.log.lastSeq,

@@ -1,6 +1,6 @@
 /** Formatting helpers shared by the status page and the data browser. */
 
-export const dash = '–';
+export const missingValueText = '–';
 
 export function formatCount(value: number): string {
   return value.toLocaleString('en-US');
@@ -8,7 +8,7 @@ export function formatCount(value: number): string {
 
 /** Formats a latency with two or three digits: `0.85 ms`, `12 ms`, `1.2 s`. Null gives a dash. */
 export function formatLatency(ms: number | null): string {
-  if (ms === null) return dash;
+  if (ms === null) return missingValueText;
   if (ms >= 1_000) return `${(ms / 1_000).toFixed(ms < 10_000 ? 1 : 0)} s`;
   return `${ms < 10 ? ms.toFixed(ms < 1 ? 2 : 1) : Math.round(ms)} ms`;
 }

@@ -52,7 +52,7 @@ export function LiveIndicator({ state, children }: LiveIndicatorProps) {
 }
 
 /** A name and value pair in a `<dl class="facts">` list. */
-export function DetailItem({ name, children }: { name: string; children: ComponentChildren }) {
+export function DescriptionListItem({ name, children }: { name: string; children: ComponentChildren }) {
   return (
     <div>
       <dt>{name}</dt>

@@ -2,26 +2,26 @@
 import { computed, effect, signal } from '@preact/signals';
 import { trackUrlChanges, currentRoute, replaceRoute } from './router.js';
 import { KeyList } from './key-list.js';
-import { LiveChanges, type LiveState } from './live-changes.js';
+import { KeyChangeWatcher, type WatchConnectionState } from './live-changes.js';
 import { SelectedKey } from './selected-key.js';
 import { formatRoute, type Route } from './route.js';
 import { isPermitted, canList } from './permissions.js';
-import { identity, rules } from './session.js';
+import { signedInIdentity, userAccessRules } from './session.js';
 import { hasUnsavedChanges, confirmDiscard } from './unsaved-changes.js';
 
 export const keyList = new KeyList();
 /** The selected key, or null if there is none. */
 export const selectedKey = signal<SelectedKey | null>(null);
-export const liveState = signal<LiveState>('connecting');
+export const watchConnectionState = signal<WatchConnectionState>('connecting');
 /** Whether the new-key form is shown in place of the selected key. */
-export const isCreating = signal(false);
+export const isNewKeyFormOpen = signal(false);
 
 const listedPrefix = computed(() => currentRoute.value.prefix);
 const listedAfter = computed(() => currentRoute.value.after);
 const routeKey = computed(() => currentRoute.value.key);
 
-const live = new LiveChanges({
-  onStateChange: (state) => (liveState.value = state),
+const live = new KeyChangeWatcher({
+  onStateChange: (state) => (watchConnectionState.value = state),
   changed(key) {
     if (key === null || key.startsWith(listedPrefix.peek())) keyList.refresh();
     const selected = selectedKey.peek();
@@ -31,11 +31,11 @@ const live = new LiveChanges({
 
 function showKeyPage(): void {
   const [prefix, after] = [listedPrefix.value, listedAfter.value];
-  if (identity.value !== null) void keyList.show({ prefix, after, key: null }, rules.value);
+  if (signedInIdentity.value !== null) void keyList.show({ prefix, after, key: null }, userAccessRules.value);
 }
 
 function showKey(): void {
-  const isSignedIn = identity.value !== null;
+  const isSignedIn = signedInIdentity.value !== null;
   const key = isSignedIn ? routeKey.value : null;
   // The token expired during an edit. Keep the draft so that the user can continue with a new token.
   if (hasUnsavedChanges.peek() && (!isSignedIn || key === selectedKey.peek()?.key)) return;
@@ -48,17 +48,17 @@ function showKey(): void {
 
 function updateWatch(): void {
   const [prefix, key] = [listedPrefix.value, routeKey.value];
-  if (identity.value === null) return live.follow(null);
-  const isListed = canList(rules.value, prefix);
+  if (signedInIdentity.value === null) return live.follow(null);
+  const isListed = canList(userAccessRules.value, prefix);
   const isWatchedSeparately =
-    key !== null && isPermitted(rules.value, 'read', key) && !(isListed && key.startsWith(prefix));
+    key !== null && isPermitted(userAccessRules.value, 'read', key) && !(isListed && key.startsWith(prefix));
   if (!isListed && !isWatchedSeparately) return live.follow(null);
   live.follow({ prefix: isListed ? prefix : undefined, key: isWatchedSeparately ? key : undefined });
 }
 
 /** Navigation guard. Asks for confirmation if navigating to `key` would discard unsaved changes. */
 function canNavigate({ key }: Route): boolean {
-  const stays = isCreating.peek() ? key === null : key === routeKey.peek();
+  const stays = isNewKeyFormOpen.peek() ? key === null : key === routeKey.peek();
   return stays || confirmDiscard();
 }
 
@@ -67,25 +67,25 @@ function canNavigate({ key }: Route): boolean {
  * changes.
  */
 export function filterByPrefix(prefix: string): void {
-  const isHeld = hasUnsavedChanges.peek() && !isCreating.peek();
+  const isHeld = hasUnsavedChanges.peek() && !isNewKeyFormOpen.peek();
   replaceRoute(formatRoute({ prefix, key: isHeld ? routeKey.peek() : null }));
 }
 
-export function startNewKey(): void {
-  if (isCreating.peek() || !confirmDiscard()) return;
+export function openNewKeyForm(): void {
+  if (isNewKeyFormOpen.peek() || !confirmDiscard()) return;
   const selected = selectedKey.peek();
   if (selected !== null) selected.isEditing.value = false;
-  isCreating.value = true;
+  isNewKeyFormOpen.value = true;
 }
 
-export function syncWithUrl(): void {
+export function syncAppStateWithUrl(): void {
   trackUrlChanges(canNavigate);
   effect(showKeyPage);
   effect(showKey);
   effect(updateWatch);
   effect(() => {
     // Selecting a key closes the new-key form.
-    if (currentRoute.value.key !== null) isCreating.value = false;
+    if (currentRoute.value.key !== null) isNewKeyFormOpen.value = false;
   });
   effect(() => {
     document.title = `${routeKey.value ?? 'Data'} – Kvorum`;

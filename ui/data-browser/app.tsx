@@ -3,24 +3,24 @@
  * the right.
  */
 import { LiveIndicator, NavigationBar, Button } from '../components/layout.js';
-import { isCreating, liveState, selectedKey } from './app-state.js';
+import { isNewKeyFormOpen, watchConnectionState, selectedKey } from './app-state.js';
 import { KeyListView } from './key-list-view.js';
 import { KeyView } from './key-view.js';
-import type { LiveState } from './live-changes.js';
-import { NewKey } from './new-key.js';
+import type { WatchConnectionState } from './live-changes.js';
+import { NewKeyForm } from './new-key.js';
 import {
   signIn,
   retrySignIn,
   sessionError,
   hasToken,
-  identity,
+  signedInIdentity,
   statusPageUrl,
   signInReason,
 } from './session.js';
 import { TokenForm } from './token-form.js';
 import { hasUnsavedChanges, confirmDiscard } from './unsaved-changes.js';
 
-const liveLabels: Record<LiveState, string> = {
+const liveLabels: Record<WatchConnectionState, string> = {
   connecting: 'connecting',
   live: 'live',
   busy: 'polling every 2 s',
@@ -30,7 +30,7 @@ const liveLabels: Record<LiveState, string> = {
 export function App() {
   return (
     <>
-      {signInReason.value === null && identity.value !== null ? (
+      {signInReason.value === null && signedInIdentity.value !== null ? (
         <a class="skip" href="#keys-title" onClick={skipToKeys}>
           Skip to the keys
         </a>
@@ -57,14 +57,14 @@ function skipToKeys(event: Event): void {
 function Header() {
   return (
     <NavigationBar currentPage="data" cluster={statusPageUrl.value} data="#">
-      {hasToken.value && identity.value !== null ? (
+      {hasToken.value && signedInIdentity.value !== null ? (
         <p class="note who">
-          <span>{identity.value.subject}</span>{' '}
+          <span>{signedInIdentity.value.subject}</span>{' '}
           <Button label="Sign out" class="plain-button" onClick={signOut} />
         </p>
       ) : null}
-      {identity.value === null ? null : (
-        <LiveIndicator state={liveState.value}>{liveLabels[liveState.value]}</LiveIndicator>
+      {signedInIdentity.value === null ? null : (
+        <LiveIndicator state={watchConnectionState.value}>{liveLabels[watchConnectionState.value]}</LiveIndicator>
       )}
     </NavigationBar>
   );
@@ -83,16 +83,16 @@ function FailureBanner() {
 }
 
 function Panes() {
-  const isSignedIn = identity.value !== null;
+  const isSignedIn = signedInIdentity.value !== null;
   // If the token expires during an edit, keep the panes mounted so that the draft survives signing in again.
   if (!isSignedIn && !hasUnsavedChanges.value) return null;
   const selected = selectedKey.value;
   const keyPane = selected === null ? <EmptyPane /> : <KeyView key={selected.key} selected={selected} />;
-  const hasKey = isCreating.value || selected !== null;
+  const hasKey = isNewKeyFormOpen.value || selected !== null;
   return (
     <div class="panes" data-open={hasKey ? 'key' : 'list'} hidden={!isSignedIn}>
       <KeyListView />
-      {isCreating.value ? <NewKey /> : keyPane}
+      {isNewKeyFormOpen.value ? <NewKeyForm /> : keyPane}
     </div>
   );
 }

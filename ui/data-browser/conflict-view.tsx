@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
-import type { Conflict, SelectedKey } from './selected-key.js';
+import type { EditConflict, SelectedKey } from './selected-key.js';
 import { formatHexDump, decodeUtf8 } from './format-value.js';
 import { clearUnsaved, markUnsaved } from './unsaved-changes.js';
 import { Button } from '../components/layout.js';
@@ -10,7 +10,7 @@ import { Button } from '../components/layout.js';
 const maxTextLength = 20_000;
 const maxHexBytes = 1_024;
 
-export function ConflictView({ selected, conflict }: { selected: SelectedKey; conflict: Conflict }) {
+export function ConflictView({ selected, conflict }: { selected: SelectedKey; conflict: EditConflict }) {
   const title = useRef<HTMLHeadingElement>(null);
   const { draft, current } = conflict;
   useEffect(() => {

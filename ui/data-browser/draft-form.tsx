@@ -6,13 +6,13 @@ import { useEffect, useRef } from 'preact/hooks';
 import type { ComponentChildren } from 'preact';
 import { clearUnsaved, confirmDiscard, markUnsaved } from './unsaved-changes.js';
 
-export interface DraftFormProps {
+export interface ValueDraftFormProps {
   submit: () => Promise<void>;
   close: () => void;
   children: ComponentChildren;
 }
 
-export function DraftForm({ submit, close, children }: DraftFormProps) {
+export function ValueDraftForm({ submit, close, children }: ValueDraftFormProps) {
   const form = useRef<HTMLFormElement>(null);
   useEffect(() => {
     form.current?.querySelector<HTMLElement>('input, textarea')?.focus();

@@ -2,15 +2,15 @@
  * Form for replacing a key's value with typed text or a file. The write is conditional on the loaded version.
  */
 import { useSignal } from '@preact/signals';
-import { DraftForm } from './draft-form.js';
-import type { SelectedKey, StoredValue, Draft } from './selected-key.js';
+import { ValueDraftForm } from './draft-form.js';
+import type { SelectedKey, StoredValue, ValueDraft } from './selected-key.js';
 import { detectLineEnding, decodeUtf8 } from './format-value.js';
-import { ValueFields } from './value-fields.js';
+import { ValueInputFields } from './value-fields.js';
 import { clearUnsaved } from './unsaved-changes.js';
 import { Button } from '../components/layout.js';
 
 export function EditForm({ selected }: { selected: SelectedKey }) {
-  const draft = useSignal<Draft | null>(null);
+  const draft = useSignal<ValueDraft | null>(null);
   const stored = selected.stored.value;
   const text = editableText(stored);
   const close = () => {
@@ -25,13 +25,13 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
     if (await selected.put(draft.value)) close();
   };
   return (
-    <DraftForm submit={submit} close={close}>
+    <ValueDraftForm submit={submit} close={close}>
       {selected.isOutdated.value ? (
         <p class="warning" role="status">
           Another client changed this value. When you save, you can compare both versions first.
         </p>
       ) : null}
-      <ValueFields
+      <ValueInputFields
         text={text}
         lineEnd={detectLineEnding(text ?? '') ?? '\n'}
         type={stored?.type ?? 'text/plain'}
@@ -43,7 +43,7 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
         </button>
         <Button label="Cancel" onClick={close} />
       </p>
-    </DraftForm>
+    </ValueDraftForm>
   );
 }
 

@@ -20,7 +20,7 @@ export function decodeUtf8(bytes: Uint8Array): string | null {
 }
 
 /** Returns the display formats available for a value, the most informative first. */
-export function availableFormats(text: string | null): DisplayFormat[] {
+export function availableDisplayFormats(text: string | null): DisplayFormat[] {
   if (text === null) return ['hex'];
   if (looksBinary(text)) return ['hex', 'text'];
   return prettyPrintJson(text) === null ? ['text', 'hex'] : ['json', 'text', 'hex'];
@@ -89,7 +89,7 @@ export function elideMiddle(name: string, lengthMax: number): string {
   return `${letters.slice(0, half).join('')} … ${letters.slice(-half).join('')}`;
 }
 
-export interface KeyPart {
+export interface KeyDisplayPart {
   text: string;
   /** Whether `text` is the code point notation of an invisible character. */
   isCode: boolean;
@@ -99,8 +99,8 @@ export interface KeyPart {
  * Splits a key for display, replacing leading and trailing spaces and invisible characters with their code
  * points, so that they can be seen.
  */
-export function keyParts(key: string): KeyPart[] {
-  const parts: KeyPart[] = [];
+export function splitKeyForDisplay(key: string): KeyDisplayPart[] {
+  const parts: KeyDisplayPart[] = [];
   let at = 0;
   for (const { 0: found, index } of key.matchAll(hidden)) {
     if (index > at) parts.push({ text: key.slice(at, index), isCode: false });

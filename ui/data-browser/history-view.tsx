@@ -4,7 +4,7 @@ import type { HistoryEntry } from '../../client/src/index.js';
 import { formatBytes } from '../components/format.js';
 import type { SelectedKey, StoredValue } from './selected-key.js';
 import { canWrite } from './permissions.js';
-import { rules } from './session.js';
+import { userAccessRules } from './session.js';
 import { ValueView } from './value-view.js';
 import { Button } from '../components/layout.js';
 
@@ -76,7 +76,7 @@ function PastVersion({ selected, stored, onClose }: PastVersionProps) {
     <div class="past">
       <h3>Version {stored.version}</h3>
       <p class="actions">
-        {canWrite(rules.value, 'write', selected.key) ? (
+        {canWrite(userAccessRules.value, 'write', selected.key) ? (
           <Button
             label="Restore this version"
             onClick={() => void restore()}

@@ -2,11 +2,11 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { Icon, Button, ErrorMessage } from '../components/layout.js';
 import { currentRoute } from './router.js';
-import { startNewKey, keyList, filterByPrefix } from './app-state.js';
-import { pageSize, type KeyPage, type Row } from './key-list.js';
-import { KeyText } from './key-text.js';
+import { openNewKeyForm, keyList, filterByPrefix } from './app-state.js';
+import { pageSize, type KeyPage, type KeyListRow } from './key-list.js';
+import { EscapedKeyName } from './key-text.js';
 import { formatRoute, buildBreadcrumbs, parentPrefix } from './route.js';
-import { identity, rules } from './session.js';
+import { signedInIdentity, userAccessRules } from './session.js';
 import { elideMiddle } from './format-value.js';
 
 const debounceMs = 200;
@@ -21,7 +21,7 @@ export function KeyListView() {
     <section class="card keys" aria-labelledby="keys-title">
       <div class="head">
         <h2 id="keys-title">Keys</h2>
-        {mayCreate() ? <Button label="New key" onClick={startNewKey} /> : null}
+        {mayCreate() ? <Button label="New key" onClick={openNewKeyForm} /> : null}
       </div>
       <Breadcrumbs prefix={prefix} />
       <PrefixField prefix={prefix} />
@@ -41,8 +41,8 @@ export function KeyListView() {
  * The form later checks the permissions for the key that the user enters.
  */
 function mayCreate(): boolean {
-  const all = rules.value.flatMap(({ verbs }) => verbs);
-  return identity.value !== null && all.includes('write') && all.includes('read');
+  const all = userAccessRules.value.flatMap(({ verbs }) => verbs);
+  return signedInIdentity.value !== null && all.includes('write') && all.includes('read');
 }
 
 function Breadcrumbs({ prefix }: { prefix: string }) {
@@ -55,7 +55,7 @@ function Breadcrumbs({ prefix }: { prefix: string }) {
           href={formatRoute({ prefix: crumb.prefix })}
           aria-current={crumb.prefix === prefix ? 'location' : undefined}
         >
-          <KeyText text={crumb.name} />
+          <EscapedKeyName text={crumb.name} />
         </a>
       ))}
     </nav>
@@ -123,11 +123,11 @@ function Rows({ page }: { page: KeyPage }) {
   );
 }
 
-function isOpen({ key }: Row): boolean {
+function isOpen({ key }: KeyListRow): boolean {
   return key !== undefined && key === currentRoute.value.key;
 }
 
-function RowLink({ row, page, isTabStop }: { row: Row; page: KeyPage; isTabStop: boolean }) {
+function RowLink({ row, page, isTabStop }: { row: KeyListRow; page: KeyPage; isTabStop: boolean }) {
   const { prefix, after, changed } = page;
   const folderLength = parentPrefix(prefix).length;
   const tabindex = isTabStop ? 0 : -1;
@@ -137,7 +137,7 @@ function RowLink({ row, page, isTabStop }: { row: Row; page: KeyPage; isTabStop:
       <a class="row folder" href={formatRoute({ prefix: folder })} tabindex={tabindex}>
         <Icon path="M1.5 3h5l1.5 2h6.5v8h-13Z" />
         <span class="key">
-          <KeyText text={elideMiddle(folder.slice(folderLength), maxNameLength)} />
+          <EscapedKeyName text={elideMiddle(folder.slice(folderLength), maxNameLength)} />
         </span>
       </a>
     );
@@ -153,7 +153,7 @@ function RowLink({ row, page, isTabStop }: { row: Row; page: KeyPage; isTabStop:
     >
       <Icon path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
       <span class="key">
-        <KeyText
+        <EscapedKeyName
           text={elideMiddle(key.length > folderLength ? key.slice(folderLength) : key, maxNameLength)}
         />
       </span>

@@ -3,11 +3,11 @@ import { signal } from '@preact/signals';
 import { listKeys } from '../../client/src/index.js';
 import { canList, readablePatternsUnder, type Rule } from './permissions.js';
 import { delimiter, type Route } from './route.js';
-import { client, reportClientError } from './session.js';
+import { getSessionClient, reportClientError } from './session.js';
 import { RefreshTimer } from './refresh-timer.js';
 
 /** A list entry: either a key with its version, or a common `prefix` shown as a folder. */
-export interface Row {
+export interface KeyListRow {
   key?: string;
   prefix?: string;
   version?: string;
@@ -16,7 +16,7 @@ export interface Row {
 export interface KeyPage {
   prefix: string;
   after: string;
-  rows: readonly Row[];
+  rows: readonly KeyListRow[];
   /** Cursor for the next page, or undefined on the last page. */
   next: string | undefined;
   /** True if the user may not list this prefix, so `rows` contains only the readable keys and prefixes. */
@@ -77,11 +77,11 @@ export class KeyList {
       );
       return { rows, next: undefined, isPartial: true };
     }
-    const rows: Row[] = [];
+    const rows: KeyListRow[] = [];
     // One extra row shows whether another page follows.
     const page = { after: after === '' ? undefined : after, pageSize: pageSize + 1 };
     let last: string | undefined;
-    const keys = listKeys(client(), { prefix, delimiter, ...page, signal: abortSignal });
+    const keys = listKeys(getSessionClient(), { prefix, delimiter, ...page, signal: abortSignal });
     for await (const { key, version } of keys) {
       if (rows.length === pageSize) return { rows, next: last, isPartial: false };
       rows.push(version === undefined ? { prefix: key } : { key, version });
@@ -92,9 +92,9 @@ export class KeyList {
 }
 
 /** Returns the keys in `rows` that are new, have a new version, or were already marked as changed. */
-function findChangedKeys({ rows: before, changed }: KeyPage, rows: readonly Row[]): Set<string> {
+function findChangedKeys({ rows: before, changed }: KeyPage, rows: readonly KeyListRow[]): Set<string> {
   const known = new Map(before.map(({ key, prefix, version }) => [key ?? prefix, version]));
-  const isNew = ({ key = '', version }: Row) => known.get(key) !== version;
+  const isNew = ({ key = '', version }: KeyListRow) => known.get(key) !== version;
   const fresh = rows.filter((row) => row.key !== undefined && (changed.has(row.key) || isNew(row)));
   return new Set(fresh.map(({ key = '' }) => key));
 }

@@ -1,16 +1,16 @@
 /** Detail pane for one key: its value, placement and history, and the actions that the user is permitted. */
 import { useEffect, useRef } from 'preact/hooks';
-import { DetailItem, Button, ErrorMessage } from '../components/layout.js';
+import { DescriptionListItem, Button, ErrorMessage } from '../components/layout.js';
 import { formatBytes, formatDuration, formatList } from '../components/format.js';
 import { currentRoute } from './router.js';
 import { ConflictView } from './conflict-view.js';
 import { EditForm } from './edit-form.js';
 import { HistoryView } from './history-view.js';
-import { KeyText } from './key-text.js';
-import type { Draft, SelectedKey, StoredValue } from './selected-key.js';
+import { EscapedKeyName } from './key-text.js';
+import type { ValueDraft, SelectedKey, StoredValue } from './selected-key.js';
 import { formatRoute } from './route.js';
 import { canWrite } from './permissions.js';
-import { statusPageUrl, rules } from './session.js';
+import { statusPageUrl, userAccessRules } from './session.js';
 import { ValueView } from './value-view.js';
 
 export function KeyView({ selected }: { selected: SelectedKey }) {
@@ -26,7 +26,7 @@ export function KeyView({ selected }: { selected: SelectedKey }) {
         Back to list
       </a>
       <h2 id="key-title" class="key-title" ref={title} tabindex={-1}>
-        <KeyText text={selected.key} />
+        <EscapedKeyName text={selected.key} />
       </h2>
       <ErrorMessage message={selected.failure.value} />
       <Content selected={selected} />
@@ -68,7 +68,7 @@ function UndoNotice({ selected }: { selected: SelectedKey }) {
 
 function MissingKey({ selected }: { selected: SelectedKey }) {
   const previous = selected.previous.value;
-  const mayPut = canWrite(rules.value, 'write', selected.key);
+  const mayPut = canWrite(userAccessRules.value, 'write', selected.key);
   return (
     <div class="absent">
       <p role="status">{previous === null ? 'Key not found.' : 'Key deleted.'}</p>
@@ -86,7 +86,7 @@ function MissingKey({ selected }: { selected: SelectedKey }) {
  * Converts a deleted value to a draft that recreates it. The draft's TTL is the time that the key had left
  * when it was last read.
  */
-function toDraft({ bytes, type, expiresIn }: StoredValue): Draft {
+function toDraft({ bytes, type, expiresIn }: StoredValue): ValueDraft {
   return { bytes, type, ttl: expiresIn === null ? undefined : Math.ceil(expiresIn) };
 }
 
@@ -96,14 +96,14 @@ function KeyDetails({ selected, stored }: { selected: SelectedKey; stored: Store
   const others = placement?.voters.filter(({ id }) => id !== placement.primary).map(({ id }) => id) ?? [];
   return (
     <dl class="facts">
-      <DetailItem name="Content type">{type}</DetailItem>
-      <DetailItem name="Size">{formatBytes(stored.bytes.length)}</DetailItem>
-      <DetailItem name="Version">{version}</DetailItem>
+      <DescriptionListItem name="Content type">{type}</DescriptionListItem>
+      <DescriptionListItem name="Size">{formatBytes(stored.bytes.length)}</DescriptionListItem>
+      <DescriptionListItem name="Version">{version}</DescriptionListItem>
       {expiresIn === null ? null : (
-        <DetailItem name="Expires in">{formatDuration(1_000 * expiresIn)}</DetailItem>
+        <DescriptionListItem name="Expires in">{formatDuration(1_000 * expiresIn)}</DescriptionListItem>
       )}
       {placement === null ? null : (
-        <DetailItem name="Placement">
+        <DescriptionListItem name="Placement">
           partition {placement.partition}, primary {placement.primary}
           {others.length === 0 ? '' : `, followers ${formatList(others)}`}
           {statusPageUrl.value === null ? null : (
@@ -114,15 +114,15 @@ function KeyDetails({ selected, stored }: { selected: SelectedKey; stored: Store
               </a>
             </>
           )}
-        </DetailItem>
+        </DescriptionListItem>
       )}
     </dl>
   );
 }
 
 function Actions({ selected }: { selected: SelectedKey }) {
-  const mayPut = canWrite(rules.value, 'write', selected.key);
-  const mayDelete = canWrite(rules.value, 'delete', selected.key);
+  const mayPut = canWrite(userAccessRules.value, 'write', selected.key);
+  const mayDelete = canWrite(userAccessRules.value, 'delete', selected.key);
   if (selected.isConfirmingDelete.value) return <DeleteConfirmation selected={selected} />;
   return (
     <p class="actions">

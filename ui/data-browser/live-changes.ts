@@ -7,9 +7,9 @@
  *   connecting -> live -(unreachable)-> lost -> connecting      live -(too many)-> busy -(later)-> connecting
  */
 import { AccessError, InvalidRequestError, watchKeys } from '../../client/src/index.js';
-import { client, reportClientError } from './session.js';
+import { getSessionClient, reportClientError } from './session.js';
 
-export type LiveState = 'connecting' | 'live' | 'busy' | 'lost';
+export type WatchConnectionState = 'connecting' | 'live' | 'busy' | 'lost';
 
 /** The keys to watch: the listed prefix, the selected key if that prefix does not cover it, or both. */
 export interface WatchedKeys {
@@ -17,8 +17,8 @@ export interface WatchedKeys {
   key: string | undefined;
 }
 
-export interface LiveOptions {
-  onStateChange: (state: LiveState) => void;
+export interface KeyChangeWatcherOptions {
+  onStateChange: (state: WatchConnectionState) => void;
   /** Called with a key that has changed, or with null if any of the watched keys may have changed. */
   changed: (key: string | null) => void;
 }
@@ -34,11 +34,11 @@ const refreshesWhileBusy = 10;
  */
 const outageMs = 3_000;
 
-export class LiveChanges {
+export class KeyChangeWatcher {
   private abort = new AbortController();
   private watched: WatchedKeys | null = null;
 
-  constructor(private readonly options: LiveOptions) {
+  constructor(private readonly options: KeyChangeWatcherOptions) {
     document.addEventListener('visibilitychange', () => this.restart());
   }
 
@@ -74,7 +74,7 @@ export class LiveChanges {
   private async read(watched: WatchedKeys, signal: AbortSignal): Promise<End> {
     const { onStateChange, changed } = this.options;
     try {
-      const changes = watchKeys(client(), { ...watched, signal, timeoutMs: outageMs });
+      const changes = watchKeys(getSessionClient(), { ...watched, signal, timeoutMs: outageMs });
       await changes.ready;
       onStateChange('live');
       // The displayed data may predate the start of the watch.

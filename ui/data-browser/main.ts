@@ -1,10 +1,10 @@
 /** Entry point of the data browser, a web UI that reads and edits keys through the public client API. */
 import { mountPage } from '../components/layout.js';
 import { App } from './app.js';
-import { syncWithUrl } from './app-state.js';
+import { syncAppStateWithUrl } from './app-state.js';
 import { signIn, discoverStatusPageUrl } from './session.js';
 
 mountPage(App);
-syncWithUrl();
+syncAppStateWithUrl();
 void discoverStatusPageUrl();
 void signIn('');

@@ -2,30 +2,30 @@
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import { currentRoute } from './router.js';
-import { isCreating } from './app-state.js';
-import { DraftForm } from './draft-form.js';
-import { SelectedKey, type Draft } from './selected-key.js';
+import { isNewKeyFormOpen } from './app-state.js';
+import { ValueDraftForm } from './draft-form.js';
+import { SelectedKey, type ValueDraft } from './selected-key.js';
 import { formatRoute, parentPrefix } from './route.js';
 import { canWrite } from './permissions.js';
-import { rules } from './session.js';
-import { ValueFields } from './value-fields.js';
+import { userAccessRules } from './session.js';
+import { ValueInputFields } from './value-fields.js';
 import { clearUnsaved } from './unsaved-changes.js';
 import { Button, ErrorMessage } from '../components/layout.js';
 
-export function NewKey() {
+export function NewKeyForm() {
   const name = useRef<HTMLInputElement>(null);
   const ttl = useRef<HTMLInputElement>(null);
-  const draft = useSignal<Draft | null>(null);
+  const draft = useSignal<ValueDraft | null>(null);
   const problem = useSignal('');
   const isWriting = useSignal(false);
   const close = () => {
     clearUnsaved();
-    isCreating.value = false;
+    isNewKeyFormOpen.value = false;
   };
   const submit = async () => {
     const key = name.current?.value ?? '';
     if (draft.value === null || key === '') return;
-    if (!canWrite(rules.value, 'write', key)) {
+    if (!canWrite(userAccessRules.value, 'write', key)) {
       problem.value = 'You do not have permission to write this key.';
       return;
     }
@@ -46,7 +46,7 @@ export function NewKey() {
       <h2 id="new-title" class="key-title">
         New key
       </h2>
-      <DraftForm submit={submit} close={close}>
+      <ValueDraftForm submit={submit} close={close}>
         <label class="field">
           <span>Key</span>
           <input
@@ -57,7 +57,7 @@ export function NewKey() {
             defaultValue={currentRoute.value.prefix}
           />
         </label>
-        <ValueFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (draft.value = values)} />
+        <ValueInputFields text="" lineEnd={'\n'} type="text/plain" changed={(values) => (draft.value = values)} />
         <label class="field short">
           <span>TTL (seconds)</span>
           <input type="number" ref={ttl} min={1} placeholder="No expiry" />
@@ -69,7 +69,7 @@ export function NewKey() {
           </button>
           <Button label="Cancel" onClick={close} />
         </p>
-      </DraftForm>
+      </ValueDraftForm>
     </section>
   );
 }

@@ -15,7 +15,7 @@ import {
   type HistoryEntry,
   type Placement,
 } from '../../client/src/index.js';
-import { client, reportClientError } from './session.js';
+import { getSessionClient, reportClientError } from './session.js';
 import { RefreshTimer } from './refresh-timer.js';
 
 export interface StoredValue {
@@ -27,16 +27,16 @@ export interface StoredValue {
 }
 
 /** A value that the user wants to write. */
-export interface Draft {
+export interface ValueDraft {
   bytes: Uint8Array<ArrayBuffer>;
   type: string;
   /** TTL for a new key, in seconds. */
   ttl?: number | undefined;
 }
 
-export interface Conflict {
+export interface EditConflict {
   /** The user's rejected write, or null for a deletion. */
-  draft: Draft | null;
+  draft: ValueDraft | null;
   /** The current value, or null if the key does not exist. */
   current: StoredValue | null;
 }
@@ -49,7 +49,7 @@ export class SelectedKey {
   readonly state = signal<KeyState>('loading');
   readonly stored = signal<StoredValue | null>(null);
   readonly failure = signal('');
-  readonly conflict = signal<Conflict | null>(null);
+  readonly conflict = signal<EditConflict | null>(null);
   /** The value that the user's last write or delete replaced, kept for undo. */
   readonly previous = signal<StoredValue | null>(null);
   /** Version history, or null until the user requests it. */
@@ -106,7 +106,7 @@ export class SelectedKey {
   /** Loads the key's partition and replica placement. Client errors are ignored. */
   async readPlacement(): Promise<void> {
     try {
-      this.placement.value = await explain(client(), this.key, { signal: this.abort.signal });
+      this.placement.value = await explain(getSessionClient(), this.key, { signal: this.abort.signal });
     } catch (error) {
       if (!(error instanceof KvorumError) && !this.abort.signal.aborted) throw error;
     }
@@ -115,7 +115,7 @@ export class SelectedKey {
   async readVersions(): Promise<void> {
     await this.withErrorHandling(async () => {
       const versions: HistoryEntry[] = [];
-      for await (const version of history(client(), this.key, { signal: this.abort.signal }))
+      for await (const version of history(getSessionClient(), this.key, { signal: this.abort.signal }))
         if (versions.push(version) === maxVersions) break;
       this.versions.value = versions;
     });
@@ -131,7 +131,7 @@ export class SelectedKey {
    *
    * @returns Whether the write succeeded. If not, `conflict` or `failure` is set.
    */
-  put(draft: Draft): Promise<boolean> {
+  put(draft: ValueDraft): Promise<boolean> {
     return this.change(draft, async () => {
       const stored = this.lastSeen();
       const options =
@@ -139,14 +139,14 @@ export class SelectedKey {
           ? { ifAbsent: true, ttl: draft.ttl }
           : { ifMatch: stored.version, ttl: draft.ttl ?? ('keep' as const) };
       const codec = { ...bytes, contentType: draft.type };
-      await client().collection('', codec).put(this.key, draft.bytes, options);
+      await getSessionClient().collection('', codec).put(this.key, draft.bytes, options);
     });
   }
 
   delete(): Promise<boolean> {
     return this.change(null, async () => {
       const stored = this.lastSeen();
-      if (stored !== null) await client().delete(this.key, { ifMatch: stored.version });
+      if (stored !== null) await getSessionClient().delete(this.key, { ifMatch: stored.version });
     });
   }
 
@@ -162,7 +162,7 @@ export class SelectedKey {
     return conflict === null ? this.stored.peek() : conflict.current;
   }
 
-  private async change(draft: Draft | null, write: () => Promise<void>): Promise<boolean> {
+  private async change(draft: ValueDraft | null, write: () => Promise<void>): Promise<boolean> {
     const before = this.lastSeen();
     this.isWriting.value = true;
     const isDone = await this.withErrorHandling(async () => {
@@ -191,7 +191,7 @@ export class SelectedKey {
   }
 
   private async readValue(version?: string): Promise<StoredValue | null> {
-    const entry = await inspect(client(), this.key, { version, signal: this.abort.signal });
+    const entry = await inspect(getSessionClient(), this.key, { version, signal: this.abort.signal });
     if (entry === undefined) return null;
     const { value, contentType: type, expiresIn = null } = entry;
     return { version: entry.version, type, bytes: new Uint8Array(value), expiresIn };

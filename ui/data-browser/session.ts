@@ -12,7 +12,7 @@ import {
 const linksRetryMs = 2_000;
 const token = signal('');
 /** The signed-in user and their access rules; null until the cluster has accepted the token. */
-export const identity = signal<Identity | null>(null);
+export const signedInIdentity = signal<Identity | null>(null);
 /** The reason for showing the token form; null if it is hidden. */
 export const signInReason = signal<string | null>(null);
 /** The error that prevents showing any data; '' if there is none. */
@@ -20,7 +20,7 @@ export const sessionError = signal('');
 /** The URL of the status page; null if it is unknown. */
 export const statusPageUrl = signal<string | null>(null);
 
-export const rules = computed(() => identity.value?.rules ?? []);
+export const userAccessRules = computed(() => signedInIdentity.value?.rules ?? []);
 export const hasToken = computed(() => token.value !== '');
 
 // The address is relative, so that the page also works behind a proxy with a path prefix.
@@ -29,7 +29,7 @@ const connection = computed(() =>
 );
 
 /** Returns a client for the worker that served this page, with the current token. */
-export function client(): Collection<Uint8Array> {
+export function getSessionClient(): Collection<Uint8Array> {
   return connection.peek();
 }
 
@@ -41,7 +41,7 @@ export function client(): Collection<Uint8Array> {
 export function reportClientError(error: unknown): string {
   if (!(error instanceof KvorumError)) throw error;
   if (error.code === 'unauthenticated') {
-    identity.value = null;
+    signedInIdentity.value = null;
     signInReason.value = hasToken.peek()
       ? 'The token is invalid or has expired.'
       : 'Authentication required.';
@@ -54,7 +54,7 @@ export async function signIn(given: string): Promise<void> {
   token.value = given;
   sessionError.value = '';
   try {
-    identity.value = await whoami(client());
+    signedInIdentity.value = await whoami(getSessionClient());
     signInReason.value = null;
   } catch (error) {
     const message = reportClientError(error);

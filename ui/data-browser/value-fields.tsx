@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
 import { prettyPrintJson } from './format-value.js';
 import { Button } from '../components/layout.js';
-import type { Draft } from './selected-key.js';
+import type { ValueDraft } from './selected-key.js';
 
 interface ValueFieldsProps {
   /** Initial text, or null if the value cannot be edited as text. */
@@ -13,14 +13,14 @@ interface ValueFieldsProps {
   lineEnd: '\n' | '\r\n';
   type: string;
   /** Called with the current input, or with null if there is no value to store. */
-  changed: (values: Draft | null) => void;
+  changed: (values: ValueDraft | null) => void;
 }
 
 const types = ['text/plain', 'application/json', 'application/octet-stream'];
 const rowsMin = 6;
 const rowsMax = 24;
 
-export function ValueFields({ text: before, lineEnd, type: typeBefore, changed }: ValueFieldsProps) {
+export function ValueInputFields({ text: before, lineEnd, type: typeBefore, changed }: ValueFieldsProps) {
   const text = useSignal(before?.replaceAll('\r\n', '\n') ?? null);
   const file = useSignal<{ name: string; bytes: Uint8Array<ArrayBuffer> } | null>(null);
   const type = useSignal(typeBefore);

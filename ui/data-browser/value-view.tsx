@@ -6,7 +6,7 @@ import { useMemo } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
 import type { StoredValue } from './selected-key.js';
 import {
-  availableFormats,
+  availableDisplayFormats,
   formatHexDump,
   prettyPrintJson,
   decodeUtf8,
@@ -26,7 +26,7 @@ interface ValueViewProps {
 
 export function ValueView({ stored, name }: ValueViewProps) {
   const text = useMemo(() => decodeUtf8(stored.bytes), [stored]);
-  const formats = useMemo(() => availableFormats(text), [text]);
+  const formats = useMemo(() => availableDisplayFormats(text), [text]);
   const chosen = useSignal<DisplayFormat | null>(null);
   const isComplete = useSignal(false);
   const format =

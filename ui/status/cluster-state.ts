@@ -4,17 +4,17 @@
  */
 import { batch, computed, signal } from '@preact/signals';
 import type { ClusterSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
-import { parsePartition } from '../../core/status-snapshot/partition-encoding.js';
+import { decodePartitionSnapshot } from '../../core/status-snapshot/partition-encoding.js';
 import { Connection } from './connection.js';
 import { locateKey } from './key-location.js';
 
-export const connection = new Connection();
-export const hasSnapshot = computed(() => connection.snapshot.value !== null);
+export const statusConnection = new Connection();
+export const hasStatusSnapshot = computed(() => statusConnection.snapshot.value !== null);
 
 /** Returns a signal for one part of the snapshot. Reading it throws until the first snapshot arrives. */
 function snapshotField<Name extends keyof ClusterSnapshot>(name: Name) {
   return computed(() => {
-    const { value: snapshot } = connection.snapshot;
+    const { value: snapshot } = statusConnection.snapshot;
     if (snapshot === null) throw new Error('no snapshot has been received yet');
     return snapshot[name];
   });
@@ -24,20 +24,20 @@ export const clusterSummary = snapshotField('head');
 export const workers = snapshotField('workers');
 export const heartbeatAges = snapshotField('ages');
 export const activeOperations = snapshotField('works');
-export const latency = snapshotField('latency');
-export const events = snapshotField('events');
+export const latencyHistory = snapshotField('latency');
+export const recentClusterEvents = snapshotField('events');
 /** The time of the latest cluster snapshot on the controller's wall clock, in Unix milliseconds. */
 export const snapshotTime = snapshotField('at');
 const partitionTexts = snapshotField('partitions');
-export const partitions = computed(() => partitionTexts.value.map(parsePartition));
+export const partitions = computed(() => partitionTexts.value.map(decodePartitionSnapshot));
 
 /** Key entered in the lookup field, or an empty string. */
-export const enteredKey = signal('');
+export const keyLookupText = signal('');
 const clickedPartition = signal<number | null>(null);
 /** ID of the selected worker, or null. */
 export const selectedWorker = signal<string | null>(null);
 
-export const keyLocation = computed(() => locateKey(enteredKey.value, partitions.value.length));
+export const keyLocation = computed(() => locateKey(keyLookupText.value, partitions.value.length));
 export const selectedPartition = computed(() =>
   keyLocation.value.type === 'found' ? keyLocation.value.partition : clickedPartition.value,
 );
@@ -56,7 +56,7 @@ export function selectKey(key: string): void {
 
 function pick(key: string, partition: number | null): void {
   batch(() => {
-    enteredKey.value = key;
+    keyLookupText.value = key;
     clickedPartition.value = partition;
   });
 }

@@ -3,13 +3,13 @@ import type { EventSnapshot } from '../../core/status-snapshot/cluster-snapshot.
 import { Icon } from '../components/layout.js';
 import { formatCount, formatTime } from '../components/format.js';
 import { Card } from './card.js';
-import { events } from './cluster-state.js';
+import { recentClusterEvents } from './cluster-state.js';
 
 const warningGlyph = 'M8 1.5L15 14.2H1ZM7.2 6h1.6v4H7.2ZM7.2 11h1.6v1.6H7.2Z';
 const infoGlyph = 'M8 5.5a2.5 2.5 0 1 1 0 5a2.5 2.5 0 1 1 0-5Z';
 
 export function EventList() {
-  const all = events.value;
+  const all = recentClusterEvents.value;
   const warnings = all.filter(({ severity }) => severity === 'warning').length;
   const note = warnings === 0 ? '' : `${formatCount(warnings)} of ${formatCount(all.length)} are warnings`;
   return (

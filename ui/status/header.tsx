@@ -1,9 +1,9 @@
 /** Status page header with the cluster summary, and a banner for conditions that need attention. */
 import { computed } from '@preact/signals';
 import type { ClusterSummary, ClusterHealth } from '../../core/status-snapshot/cluster-snapshot.js';
-import { DetailItem, Icon, LiveIndicator, NavigationBar } from '../components/layout.js';
-import { formatCount, formatDuration, dash } from '../components/format.js';
-import { connection, clusterSummary, hasSnapshot } from './cluster-state.js';
+import { DescriptionListItem, Icon, LiveIndicator, NavigationBar } from '../components/layout.js';
+import { formatCount, formatDuration, missingValueText } from '../components/format.js';
+import { statusConnection, clusterSummary, hasStatusSnapshot } from './cluster-state.js';
 import { healthLabels } from './state-labels.js';
 
 const glyphs: Record<ClusterHealth, string> = {
@@ -17,13 +17,13 @@ const glyphs: Record<ClusterHealth, string> = {
   standby: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM5.4 5v6h1.8V5ZM8.8 5v6h1.8V5Z',
 };
 
-const isLost = computed(() => connection.state.value === 'lost');
+const isLost = computed(() => statusConnection.state.value === 'lost');
 /**
  * The label of the cluster's health. While disconnected, it is prefixed with "Last known", because it may be
  * outdated.
  */
 const conditionText = computed(() => {
-  if (!hasSnapshot.value) return 'Connecting';
+  if (!hasStatusSnapshot.value) return 'Connecting';
   const label = healthLabels[clusterSummary.value.condition];
   return isLost.value ? `Last known: ${label.toLowerCase()}` : label;
 });
@@ -33,7 +33,7 @@ export const documentTitle = computed(() => (isLost.value ? 'Disconnected' : con
  * The cluster's health. It is a separate signal, so that screen readers announce only its changes and not
  * every update of the summary.
  */
-const condition = computed(() => (hasSnapshot.value ? clusterSummary.value.condition : null));
+const condition = computed(() => (hasStatusSnapshot.value ? clusterSummary.value.condition : null));
 const announcement = computed(() =>
   condition.value === null ? '' : `${healthLabels[condition.value]}: ${clusterSummary.peek().message}`,
 );
@@ -43,13 +43,13 @@ export function Header() {
     <>
       <NavigationBar currentPage="cluster" cluster="./" data="ui/">
         <p class="condition">
-          {hasSnapshot.value ? <Icon path={glyphs[clusterSummary.value.condition]} /> : null}
+          {hasStatusSnapshot.value ? <Icon path={glyphs[clusterSummary.value.condition]} /> : null}
           <strong>{conditionText.value}</strong>
           <span id="message">
-            {hasSnapshot.value ? phaseText(clusterSummary.value) : 'to the controller'}
+            {hasStatusSnapshot.value ? phaseText(clusterSummary.value) : 'to the controller'}
           </span>
         </p>
-        {hasSnapshot.value ? <ClusterDetails /> : null}
+        {hasStatusSnapshot.value ? <ClusterDetails /> : null}
         <ConnectionIndicator />
       </NavigationBar>
       <p class="unseen" role="status">
@@ -71,20 +71,20 @@ function ClusterDetails() {
   const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
   return (
     <dl class="facts">
-      <DetailItem name="Ring version">{ringVersion === 0 ? dash : formatCount(ringVersion)}</DetailItem>
-      <DetailItem name="Epoch">{epochCounter === 0 ? dash : formatCount(epochCounter)}</DetailItem>
-      <DetailItem name="Replicas">{replicationFactor === 0 ? dash : replicationFactor}</DetailItem>
-      <DetailItem name="Controller">
+      <DescriptionListItem name="Ring version">{ringVersion === 0 ? missingValueText : formatCount(ringVersion)}</DescriptionListItem>
+      <DescriptionListItem name="Epoch">{epochCounter === 0 ? missingValueText : formatCount(epochCounter)}</DescriptionListItem>
+      <DescriptionListItem name="Replicas">{replicationFactor === 0 ? missingValueText : replicationFactor}</DescriptionListItem>
+      <DescriptionListItem name="Controller">
         <span class="ending" title={controller}>
           <bdi>{controller}</bdi>
         </span>
-      </DetailItem>
+      </DescriptionListItem>
     </dl>
   );
 }
 
 function ConnectionIndicator() {
-  const { state, disconnectedMs } = connection;
+  const { state, disconnectedMs } = statusConnection;
   const since = disconnectedMs.value === null ? '' : `, ${formatDuration(disconnectedMs.value)}`;
   const label = isLost.value ? `connection lost${since}` : state.value;
   return <LiveIndicator state={state.value}>{label}</LiveIndicator>;
@@ -101,10 +101,10 @@ function Banner() {
 
 function bannerText(): string {
   if (isLost.value) {
-    return hasSnapshot.value
+    return hasStatusSnapshot.value
       ? 'Disconnected from the controller. Showing the last known state. Workers can serve requests without it.'
       : 'Cannot reach the controller. Retrying…';
   }
-  const isStopped = hasSnapshot.value && clusterSummary.value.condition === 'stopped';
+  const isStopped = hasStatusSnapshot.value && clusterSummary.value.condition === 'stopped';
   return isStopped ? `Controller halted: ${clusterSummary.value.waitingFor ?? ''}` : '';
 }

@@ -6,7 +6,7 @@ import {
   partitions,
   selectedPartition,
   selectKey,
-  enteredKey,
+  keyLookupText,
   workers,
 } from './cluster-state.js';
 import { describePartition } from './state-labels.js';
@@ -14,7 +14,7 @@ import { describePartition } from './state-labels.js';
 const hint = 'Enter a key, or select a partition on the ring. Keys with the same {tag} share a partition.';
 
 export function KeyLookup() {
-  const key = enteredKey.value;
+  const key = keyLookupText.value;
   return (
     <form class="lookup" autocomplete="off" onSubmit={(event) => event.preventDefault()}>
       <label for="key">Locate a key</label>
@@ -52,7 +52,7 @@ function hashOf(key: string): string {
 }
 
 /** Selects the key in the URL fragment, which links from the data browser provide. */
-export function syncWithUrl(): void {
+export function syncSelectedKeyWithUrl(): void {
   const follow = () => {
     const key = new URLSearchParams(location.hash.slice(1)).get('key');
     if (key !== null) selectKey(key);

@@ -4,11 +4,11 @@
  * width.
  */
 import { computed } from '@preact/signals';
-import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
+import type { LatencyTimeSlot } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatCount, formatLatency } from '../components/format.js';
 import { Card } from './card.js';
-import { snapshotTime, events, latency } from './cluster-state.js';
-import { latencyToY, latencyScale, contiguousRanges, tickLabel } from './latency-scale.js';
+import { snapshotTime, recentClusterEvents, latencyHistory } from './cluster-state.js';
+import { latencyToY, latencyScale, splitAtLatencyGaps, formatLatencyTick } from './latency-scale.js';
 
 const height = 190;
 const top = 16;
@@ -26,10 +26,10 @@ const figureSlots = 3;
  * Index of the current time slot, which is drawn at the right edge. A time slot is the interval over which
  * latencies are aggregated into one data point.
  */
-const current = computed(() => Math.floor(snapshotTime.value / latency.value.slotMs));
-const first = computed(() => current.value + 1 - latency.value.slotsMax);
-const minutes = computed(() => Math.round((latency.value.slotMs * latency.value.slotsMax) / 60_000));
-const scale = computed(() => latencyScale(latency.value.slots));
+const current = computed(() => Math.floor(snapshotTime.value / latencyHistory.value.slotMs));
+const first = computed(() => current.value + 1 - latencyHistory.value.slotsMax);
+const minutes = computed(() => Math.round((latencyHistory.value.slotMs * latencyHistory.value.slotsMax) / 60_000));
+const scale = computed(() => latencyScale(latencyHistory.value.slots));
 
 export function LatencyChart() {
   const figures = summarizeLatency();
@@ -59,7 +59,7 @@ function LatencyAxis() {
         <g key={power}>
           <line class="grid" x2="100%" y1={toY(10 ** power)} y2={toY(10 ** power)} />
           <text class="end" x={-6} y={toY(10 ** power) + 3.5}>
-            {tickLabel(power)}
+            {formatLatencyTick(power)}
           </text>
         </g>
       ))}
@@ -88,10 +88,10 @@ function TimeAxis() {
 
 /** Draws markers for failovers, unreachable workers and quorum loss. */
 function EventMarkers() {
-  const { slotMs, slotsMax } = latency.value;
+  const { slotMs, slotsMax } = latencyHistory.value;
   return (
     <>
-      {events.value
+      {recentClusterEvents.value
         .filter(({ reason, at: when }) => markedReasons.has(reason) && when >= first.value * slotMs)
         .map(({ id, at: when, text }) => (
           <svg key={id} class="mark" x={`${(100 * (when / slotMs - first.value)) / slotsMax}%`}>
@@ -105,7 +105,7 @@ function EventMarkers() {
   );
 }
 
-type ValueOf = (slot: LatencySlot) => number;
+type ValueOf = (slot: LatencyTimeSlot) => number;
 const median: ValueOf = ({ p50 }) => p50 ?? 0;
 const slowest: ValueOf = ({ p99 }) => p99 ?? 0;
 const none: ValueOf = () => 0;
@@ -113,8 +113,8 @@ const written: ValueOf = ({ writes }) => writes;
 const all: ValueOf = ({ writes, failed }) => writes + failed;
 
 function Curves() {
-  const { slots, slotMs, slotsMax } = latency.value;
-  const runs = contiguousRanges(slots);
+  const { slots, slotMs, slotsMax } = latencyHistory.value;
+  const runs = splitAtLatencyGaps(slots);
   const max = Math.max(1, ...slots.map(all));
   const line = (points: readonly string[]) => `M${points.join('L')}`;
   const spread = runs.map((run) => line([...pointsOf(run, slowest), ...pointsOf(run, median).reverse()]));
@@ -141,7 +141,7 @@ function Curves() {
  * Returns the points of a latency curve over consecutive time slots. A single slot is drawn as a short dash,
  * because one point would be invisible.
  */
-function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
+function pointsOf(run: readonly LatencyTimeSlot[], valueOf: ValueOf): string[] {
   const shifts = run.length === 1 ? [0.1, 0.9] : [0.5];
   return run.flatMap((slot) => shifts.map((shift) => `${xOf(slot) + shift} ${toY(valueOf(slot))}`));
 }
@@ -152,7 +152,7 @@ function pointsOf(run: readonly LatencySlot[], valueOf: ValueOf): string[] {
  * @param from - Returns the count at which an interval's bar starts, so that bars can be stacked.
  * @param to - Returns the count at which the bar ends.
  */
-function barsOf(slots: readonly LatencySlot[], max: number, from: ValueOf, to: ValueOf): string {
+function barsOf(slots: readonly LatencyTimeSlot[], max: number, from: ValueOf, to: ValueOf): string {
   const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / max;
   return slots
     .filter((slot) => to(slot) > from(slot))
@@ -164,7 +164,7 @@ function barsOf(slots: readonly LatencySlot[], max: number, from: ValueOf, to: V
     .join('');
 }
 
-function xOf({ slot }: LatencySlot): number {
+function xOf({ slot }: LatencyTimeSlot): number {
   return slot - first.value;
 }
 
@@ -189,7 +189,7 @@ function Figures({ figures }: { figures: readonly Figure[] }) {
 }
 
 function summarizeLatency(): Figure[] {
-  const { slots, slotMs } = latency.value;
+  const { slots, slotMs } = latencyHistory.value;
   const recent = slots.filter(({ slot }) => slot < current.value && slot >= current.value - figureSlots);
   const writes = recent.reduce((sum, slot) => sum + slot.writes, 0);
   const failed = slots.reduce((sum, slot) => sum + slot.failed, 0);

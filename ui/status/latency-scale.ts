@@ -1,5 +1,5 @@
 /** Axis helpers for the latency chart, which plots time against milliseconds on a logarithmic scale. */
-import type { LatencySlot } from '../../core/status-snapshot/cluster-snapshot.js';
+import type { LatencyTimeSlot } from '../../core/status-snapshot/cluster-snapshot.js';
 
 export interface LatencyScale {
   /** Axis bounds as base-10 exponents of milliseconds: -1 is 0.1 ms. */
@@ -14,7 +14,7 @@ const highest = 5;
  * Returns a logarithmic axis that covers the latencies in `slots`. It spans at least a factor of ten, and
  * stays within the exponents `lowest` and `highest`.
  */
-export function latencyScale(slots: readonly LatencySlot[]): LatencyScale {
+export function latencyScale(slots: readonly LatencyTimeSlot[]): LatencyScale {
   const values = slots.flatMap(({ p50, p99 }) => [p50, p99]).filter((value) => value !== null && value > 0);
   if (values.length === 0) return { low: -1, high: 2 };
   const low = Math.floor(Math.log10(Math.min(...(values as number[]))));
@@ -29,7 +29,7 @@ export function latencyToY(ms: number, { low, high }: LatencyScale): number {
 }
 
 /** Returns the axis label for 10^`power` milliseconds. */
-export function tickLabel(power: number): string {
+export function formatLatencyTick(power: number): string {
   return power >= 3 ? `${10 ** (power - 3)} s` : `${10 ** power} ms`;
 }
 
@@ -37,8 +37,8 @@ export function tickLabel(power: number): string {
  * Splits the time slots that have latency data into groups of consecutive slots. Each group is drawn as one
  * line.
  */
-export function contiguousRanges(slots: readonly LatencySlot[]): LatencySlot[][] {
-  const found: LatencySlot[][] = [];
+export function splitAtLatencyGaps(slots: readonly LatencyTimeSlot[]): LatencyTimeSlot[][] {
+  const found: LatencyTimeSlot[][] = [];
   for (const slot of slots) {
     if (slot.p50 === null) continue;
     const last = found.at(-1);

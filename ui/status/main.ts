@@ -2,9 +2,9 @@
 import { effect } from '@preact/signals';
 import { options } from 'preact';
 import { mountPage } from '../components/layout.js';
-import { connection, clusterSummary, hasSnapshot } from './cluster-state.js';
+import { statusConnection, clusterSummary, hasStatusSnapshot } from './cluster-state.js';
 import { documentTitle } from './header.js';
-import { syncWithUrl } from './key-lookup.js';
+import { syncSelectedKeyWithUrl } from './key-lookup.js';
 import { StatusPage } from './status-page.js';
 
 // Render at most once per animation frame.
@@ -12,9 +12,9 @@ options.debounceRendering = (draw) => void requestAnimationFrame(draw);
 effect(() => {
   document.title = `${documentTitle.value} – Kvorum`;
   // The stylesheet selects on these attributes.
-  document.body.dataset.link = connection.state.value;
-  document.body.dataset.condition = hasSnapshot.value ? clusterSummary.value.condition : 'connecting';
+  document.body.dataset.link = statusConnection.state.value;
+  document.body.dataset.condition = hasStatusSnapshot.value ? clusterSummary.value.condition : 'connecting';
 });
 mountPage(StatusPage);
-syncWithUrl();
-connection.open();
+syncSelectedKeyWithUrl();
+statusConnection.open();

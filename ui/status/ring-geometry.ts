@@ -3,17 +3,17 @@
  * Angles are in turns: 0 is the top and 0.25 is the right.
  */
 
-export const center = 200;
+export const ringCenterCoordinate = 200;
 /**
  * Size of the gap at the top of the ring diagram, which holds the worker labels, as a fraction of the circle.
  */
-export const topGap = 0.03;
+export const ringTopGapFraction = 0.03;
 /** Maximum number of distinguishable segments. Beyond it, several partitions share a segment. */
-export const segmentsMax = 512;
+export const maxRingSegments = 512;
 
-/** Groups consecutive partitions into at most `segmentsMax` segments. */
+/** Groups consecutive partitions into at most `maxRingSegments` segments. */
 export function groupIntoSegments<Partition>(partitions: readonly Partition[]): Partition[][] {
-  const partitionsPerSegment = Math.max(1, Math.ceil(partitions.length / segmentsMax));
+  const partitionsPerSegment = Math.max(1, Math.ceil(partitions.length / maxRingSegments));
   return Array.from({ length: Math.ceil(partitions.length / partitionsPerSegment) }, (_, index) =>
     partitions.slice(index * partitionsPerSegment, (index + 1) * partitionsPerSegment),
   );
@@ -21,35 +21,35 @@ export function groupIntoSegments<Partition>(partitions: readonly Partition[]): 
 
 /** Returns the start angle of segment `index`. An index of `count` gives the end of the last segment. */
 export function segmentStartAngle(index: number, count: number): number {
-  return topGap / 2 + (1 - topGap) * (count === 0 ? 0 : index / count);
+  return ringTopGapFraction / 2 + (1 - ringTopGapFraction) * (count === 0 ? 0 : index / count);
 }
 
 /**
  * Returns the index of the segment at a point, or null if the point is in the gap or there are no segments.
  */
-export function segmentAt(x: number, y: number, count: number): number | null {
-  const angle = Math.atan2(x - center, center - y) / (2 * Math.PI);
+export function segmentIndexAtPoint(x: number, y: number, count: number): number | null {
+  const angle = Math.atan2(x - ringCenterCoordinate, ringCenterCoordinate - y) / (2 * Math.PI);
   const turn = angle < 0 ? angle + 1 : angle;
-  const index = Math.floor(((turn - topGap / 2) / (1 - topGap)) * count);
+  const index = Math.floor(((turn - ringTopGapFraction / 2) / (1 - ringTopGapFraction)) * count);
   return index >= 0 && index < count ? index : null;
 }
 
-export function pointAt(turn: number, radius: number): [x: number, y: number] {
+export function pointOnCircle(turn: number, radius: number): [x: number, y: number] {
   const angle = 2 * Math.PI * turn;
-  return [round(center + radius * Math.sin(angle)), round(center - radius * Math.cos(angle))];
+  return [round(ringCenterCoordinate + radius * Math.sin(angle)), round(ringCenterCoordinate - radius * Math.cos(angle))];
 }
 
 /** Returns the SVG path of a circular arc. */
 export function arcPath(from: number, to: number, radius: number): string {
   const large = to - from > 0.5 ? 1 : 0;
-  const [start, end] = [pointAt(from, radius).join(' '), pointAt(to, radius).join(' ')];
+  const [start, end] = [pointOnCircle(from, radius).join(' '), pointOnCircle(to, radius).join(' ')];
   return `M${start}A${radius} ${radius} 0 ${large} 1 ${end}`;
 }
 
 /** Returns the SVG path of an annular sector. */
 export function sectorPath(from: number, to: number, inner: number, outer: number): string {
   const large = to - from > 0.5 ? 1 : 0;
-  const [start, end] = [pointAt(to, inner).join(' '), pointAt(from, inner).join(' ')];
+  const [start, end] = [pointOnCircle(to, inner).join(' '), pointOnCircle(from, inner).join(' ')];
   return `${arcPath(from, to, outer)}L${start}A${inner} ${inner} 0 ${large} 0 ${end}Z`;
 }
 
@@ -60,7 +60,7 @@ export interface IndexRange {
 }
 
 /** Returns the runs of consecutive indexes for which `holds` is true. */
-export function consecutiveRuns(length: number, holds: (index: number) => boolean): IndexRange[] {
+export function findMatchingIndexRanges(length: number, holds: (index: number) => boolean): IndexRange[] {
   const runs: IndexRange[] = [];
   let from = -1;
   for (let index = 0; index <= length; index += 1) {
@@ -83,7 +83,7 @@ const pageStep = 16;
  * @param now - The currently selected partition.
  * @param last - The highest partition number.
  */
-export function nextPartition(key: string, now: number, last: number): number | null {
+export function partitionAfterKeyPress(key: string, now: number, last: number): number | null {
   const steps: Record<string, number> = {
     ArrowRight: now + 1,
     ArrowUp: now + 1,

@@ -15,16 +15,16 @@ import { partitions, selectedPartition, selectedWorker, selectPartition, workers
 import { KeyLookup } from './key-lookup.js';
 import {
   arcPath,
-  center,
-  nextPartition,
-  pointAt,
-  segmentAt,
+  ringCenterCoordinate,
+  partitionAfterKeyPress,
+  pointOnCircle,
+  segmentIndexAtPoint,
   groupIntoSegments,
   segmentStartAngle,
   sectorPath,
-  consecutiveRuns,
+  findMatchingIndexRanges,
 } from './ring-geometry.js';
-import { describePartition, partitionStates, partitionLabels, shortName } from './state-labels.js';
+import { describePartition, partitionStates, partitionLabels, abbreviateWorkerId } from './state-labels.js';
 
 const bandInner = 174;
 const bandOuter = 190;
@@ -57,7 +57,7 @@ const states = computed(() => segments.value.map(mostSevereState));
  */
 const partitionsPerSegment = computed(() => segments.value[0]?.length ?? 1);
 
-export function Ring() {
+export function RingDiagram() {
   return (
     <Card name="ring" title="Hash ring" note={noteText()}>
       <Dial />
@@ -142,7 +142,7 @@ interface LaneProps {
 
 function Lane({ id, state, worker, position, lanes }: LaneProps) {
   const { radius, pitch } = laneAt(position, lanes);
-  const [x, y] = pointAt(0, radius);
+  const [x, y] = pointOnCircle(0, radius);
   const isDim = selectedWorker.value !== null && selectedWorker.value !== id;
   const where = (predicate: (partition: PartitionSnapshot) => boolean) => segmentArcs(predicate, radius);
   return (
@@ -160,7 +160,7 @@ function Lane({ id, state, worker, position, lanes }: LaneProps) {
       />
       <path d={where(({ primary }) => primary === worker)} stroke-width={pitch * 0.62} />
       <text x={x} y={y}>
-        {shortName(id)}
+        {abbreviateWorkerId(id)}
       </text>
     </g>
   );
@@ -172,20 +172,20 @@ function CenterLabel() {
   const worst = partitionStates.findLast((name) => all.some(({ state }) => state === name));
   if (worst === undefined) {
     return (
-      <text x={center} y={center}>
+      <text x={ringCenterCoordinate} y={ringCenterCoordinate}>
         not initialized
       </text>
     );
   }
   return (
     <>
-      <text class={`big ${worst}`} x={center} y={center}>
+      <text class={`big ${worst}`} x={ringCenterCoordinate} y={ringCenterCoordinate}>
         {formatCount(all.filter(({ state }) => state === worst).length)}
       </text>
-      <text x={center} y={center + 20}>
+      <text x={ringCenterCoordinate} y={ringCenterCoordinate + 20}>
         of {formatCount(all.length)} partitions
       </text>
-      <text x={center} y={center + 36}>
+      <text x={ringCenterCoordinate} y={ringCenterCoordinate + 36}>
         {partitionLabels[worst]}
       </text>
     </>
@@ -214,13 +214,13 @@ function Legend() {
 function needlePath(partition: number): string {
   const segment = Math.floor(partition / partitionsPerSegment.value);
   const turn = segmentStartAngle(segment + 0.5, segments.value.length);
-  return `M${pointAt(turn, lanesInner - 6).join(' ')}L${pointAt(turn, bandOuter + 8).join(' ')}`;
+  return `M${pointOnCircle(turn, lanesInner - 6).join(' ')}L${pointOnCircle(turn, bandOuter + 8).join(' ')}`;
 }
 
 function keyPressed(event: KeyboardEvent): void {
   if (event.key === 'Escape') selectPartition(null);
   const last = partitions.value.length - 1;
-  const next = last < 0 ? null : nextPartition(event.key, selectedPartition.value ?? -1, last);
+  const next = last < 0 ? null : partitionAfterKeyPress(event.key, selectedPartition.value ?? -1, last);
   if (next === null) return;
   event.preventDefault();
   selectPartition(next);
@@ -228,10 +228,10 @@ function keyPressed(event: KeyboardEvent): void {
 
 function clicked(event: MouseEvent): void {
   const { left, top, width, height } = (event.currentTarget as Element).getBoundingClientRect();
-  const x = ((event.clientX - left) / width) * 2 * center;
-  const y = ((event.clientY - top) / height) * 2 * center;
-  const segment = segmentAt(x, y, segments.value.length);
-  const isMiddle = Math.hypot(x - center, y - center) < lanesInner - 10;
+  const x = ((event.clientX - left) / width) * 2 * ringCenterCoordinate;
+  const y = ((event.clientY - top) / height) * 2 * ringCenterCoordinate;
+  const segment = segmentIndexAtPoint(x, y, segments.value.length);
+  const isMiddle = Math.hypot(x - ringCenterCoordinate, y - ringCenterCoordinate) < lanesInner - 10;
   if (segment === null || isMiddle) return selectPartition(null);
   // Among the segment's partitions, select the one that determines its color.
   const offset = segments.value[segment]?.findIndex(({ state }) => state === states.value[segment]) ?? 0;
@@ -263,7 +263,7 @@ function bandPath(wanted: PartitionState): string {
  */
 function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radius: number, space = 0.08) {
   const { length } = segments.value;
-  return consecutiveRuns(length, (index) => segments.value[index]?.some(predicate) === true)
+  return findMatchingIndexRanges(length, (index) => segments.value[index]?.some(predicate) === true)
     .map(({ from, to }) =>
       arcPath(segmentStartAngle(from + space, length), segmentStartAngle(to - space, length), radius),
     )

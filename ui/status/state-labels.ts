@@ -5,7 +5,7 @@ import type {
   PartitionSnapshot,
   PartitionState,
   WorkerSnapshot,
-  OperationSnapshot,
+  ActiveOperationSnapshot,
 } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatCount, formatDuration, formatList } from '../components/format.js';
 
@@ -47,7 +47,7 @@ export function formatPartitionCount(value: number): string {
 /**
  * Abbreviates a worker ID to its trailing number (`worker-12` becomes `12`) or its first three characters.
  */
-export function shortName(id: string): string {
+export function abbreviateWorkerId(id: string): string {
   return /(\d+)$/.exec(id)?.[1] ?? id.slice(0, 3);
 }
 
@@ -70,9 +70,9 @@ export function describePartition(
   return `Partition ${partition}: ${state}. Primary ${primary}, ${others}${learners}. Epoch ${found.epoch}.`;
 }
 
-export function operationTitle({ kind, worker, partitions: count }: OperationSnapshot): string {
+export function operationTitle({ kind, worker, partitions: count }: ActiveOperationSnapshot): string {
   const partitions = formatPartitionCount(count);
-  const titles: Record<OperationSnapshot['kind'], string> = {
+  const titles: Record<ActiveOperationSnapshot['kind'], string> = {
     first: `Initializing ${partitions}`,
     failover: `Failover of ${partitions}`,
     move: `Transferring the primary of ${partitions}`,
@@ -83,7 +83,7 @@ export function operationTitle({ kind, worker, partitions: count }: OperationSna
   return titles[kind];
 }
 
-export function operationDescription(operation: OperationSnapshot): string {
+export function operationDescription(operation: ActiveOperationSnapshot): string {
   const { kind, partitions: count, done, elapsedMs, remainingMs, lagEntries } = operation;
   if (kind === 'absence') {
     const away = elapsedMs === null ? '' : `for ${formatDuration(elapsedMs)}`;
@@ -100,7 +100,7 @@ export function operationDescription(operation: OperationSnapshot): string {
 }
 
 /** Returns the progress of an operation, from 0 to 1. */
-export function operationProgress(operation: OperationSnapshot): number {
+export function operationProgress(operation: ActiveOperationSnapshot): number {
   const { kind, partitions: count, done, elapsedMs, remainingMs } = operation;
   if (kind !== 'absence') return count === 0 ? 0 : done / count;
   if (elapsedMs === null || remainingMs === null) return 0;

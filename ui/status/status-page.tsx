@@ -1,14 +1,14 @@
 /** Root component of the status page. On a standby operator, shows how to reach the active one instead. */
-import { clusterSummary, hasSnapshot } from './cluster-state.js';
+import { clusterSummary, hasStatusSnapshot } from './cluster-state.js';
 import { EventList } from './event-list.js';
 import { Header } from './header.js';
 import { LatencyChart } from './latency-chart.js';
-import { Ring } from './ring.js';
+import { RingDiagram } from './ring.js';
 import { OperationList } from './operation-list.js';
 import { WorkerTable } from './worker-table.js';
 
 export function StatusPage() {
-  if (!hasSnapshot.value) return <Header />;
+  if (!hasStatusSnapshot.value) return <Header />;
   if (clusterSummary.value.condition === 'standby') {
     return (
       <>
@@ -27,7 +27,7 @@ export function StatusPage() {
       <Header />
       <main class="parts">
         <LatencyChart />
-        <Ring />
+        <RingDiagram />
         <WorkerTable />
         <OperationList />
         <EventList />

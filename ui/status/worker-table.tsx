@@ -2,8 +2,8 @@
 import type { ComponentChildren } from 'preact';
 import type { WorkerSnapshot, WorkerState } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatRestartSafety } from '../../core/status-snapshot/restart-safety-message.js';
-import { DetailItem, Icon } from '../components/layout.js';
-import { formatBytes, formatCount, formatDuration, formatList, dash } from '../components/format.js';
+import { DescriptionListItem, Icon } from '../components/layout.js';
+import { formatBytes, formatCount, formatDuration, formatList, missingValueText } from '../components/format.js';
 import { Card } from './card.js';
 import {
   heartbeatAges,
@@ -80,13 +80,13 @@ function MaintenanceSummary() {
   const restart = formatRestartSafety(workers.value.map(({ id, restart: found }) => ({ id, ...found })));
   return (
     <dl class="facts answers">
-      {restart === '' ? null : <DetailItem name="Restart">{restart}</DetailItem>}
+      {restart === '' ? null : <DescriptionListItem name="Restart">{restart}</DescriptionListItem>}
       {backup === undefined ? null : (
-        <DetailItem name="Backup">
+        <DescriptionListItem name="Backup">
           <span class={backup.state === 'late' || backup.state === 'failed' ? 'late' : ''}>
             {formatBackupStatus(backup, snapshotTime.value)}
           </span>
-        </DetailItem>
+        </DescriptionListItem>
       )}
     </dl>
   );
@@ -121,10 +121,10 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <Cell name="lag" modifier={worker.behind > 0 && state !== 'unreachable' ? 'kept' : ''}>
         {formatLag(worker)}
       </Cell>
-      <Cell name="writes">{writesPerSecond === null ? dash : formatCount(writesPerSecond)}</Cell>
+      <Cell name="writes">{writesPerSecond === null ? missingValueText : formatCount(writesPerSecond)}</Cell>
       <Cell name="disk" modifier={diskFull ? 'late' : ''}>
         {disk === null ? (
-          dash
+          missingValueText
         ) : (
           <span title={`${formatBytes(disk.used)} used`}>{formatBytes(disk.free)} free</span>
         )}
@@ -132,7 +132,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <HeartbeatCell index={index} />
       <Cell name="restart" modifier={restart.safe ? '' : 'kept'}>
         {/* A worker that is not serving can be restarted at any time. */}
-        {['unreachable', 'starting', 'leaving'].includes(state) ? dash : restart.safe ? 'safe' : 'unsafe'}
+        {['unreachable', 'starting', 'leaving'].includes(state) ? missingValueText : restart.safe ? 'safe' : 'unsafe'}
       </Cell>
     </tr>
   );
@@ -161,7 +161,7 @@ function HeartbeatCell({ index }: { index: number }) {
   const isLate = age !== null && age > clusterSummary.value.heartbeatTimeoutMs;
   return (
     <Cell name="heartbeat" modifier={isLate ? 'late' : ''}>
-      {age === null ? dash : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
+      {age === null ? missingValueText : age < 1_000 ? 'now' : `${formatDuration(age)} ago`}
     </Cell>
   );
 }
@@ -176,7 +176,7 @@ function Bar({ value, max }: { value: number; max: number }) {
 }
 
 function formatLag({ state, behind, lagEntries }: WorkerSnapshot): string {
-  if (state === 'unreachable' || state === 'starting') return dash;
+  if (state === 'unreachable' || state === 'starting') return missingValueText;
   if (behind === 0) return lagEntries === 0 ? 'in sync' : formatCount(lagEntries);
   return `${formatCount(behind)} behind`;
 }

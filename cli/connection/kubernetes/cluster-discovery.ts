@@ -5,8 +5,8 @@
 import { UnavailableError } from '../../../client/src/index.js';
 import type { AgentFetch } from '../http-agent-fetch.js';
 import { UsageError } from '../../exit-codes.js';
-import { readKubeConfig, readList } from './api-reader.js';
-import { podFetch } from './pod-fetch.js';
+import { readKubeConfig, listResourceItems } from './api-reader.js';
+import { createPodFetch } from './pod-fetch.js';
 import { connectToPod } from './port-forward.js';
 
 /**
@@ -50,17 +50,17 @@ export async function findCluster(
   const namespace = options.namespace ?? config.getContextObject(context)?.namespace ?? 'default';
   const namespacePath = `namespaces/${encodeURIComponent(namespace)}`;
   const location = `namespace ${namespace} of context ${context}`;
-  const list = <Item>(path: string) => readList<Item>(config, path, timeoutMs);
+  const list = <Item>(path: string) => listResourceItems<Item>(config, path, timeoutMs);
   const clustersPath = `/apis/kvorum.dev/v1alpha1/${namespacePath}/kvorumclusters`;
   const cluster = options.cluster ?? requireSingleCluster(await list<NamedObject>(clustersPath), location);
   const listPods = (selector: string) =>
     list<WorkerPod>(`/api/v1/${namespacePath}/pods?labelSelector=${encodeURIComponent(selector)}`);
-  const endpoints = podEndpoints(await listPods(podSelector(cluster)));
-  const controllers = async () => podEndpoints(await listPods(podSelector(cluster, 'operator')));
+  const endpoints = listPodUrls(await listPods(podSelector(cluster)));
+  const controllers = async () => listPodUrls(await listPods(podSelector(cluster, 'operator')));
   if (endpoints.length === 0)
     throw clusterNotFoundError(`Cluster ${cluster} has no worker pods in ${location}`);
-  const fetch = podFetch((pod, port) => connectToPod(config, { namespace, pod, port }));
-  const addSelectionFlags = (command: string) => withSelectionFlags(options, command);
+  const fetch = createPodFetch((pod, port) => connectToPod(config, { namespace, pod, port }));
+  const addSelectionFlags = (command: string) => appendClusterFlags(options, command);
   return { name: `cluster ${cluster} in ${location}`, endpoints, controllers, fetch, addSelectionFlags };
 }
 
@@ -68,7 +68,7 @@ export async function findCluster(
  * Adds the selection options to a `kvorum` or `kubectl` command. kubectl does not get `--cluster`, which has
  * a different meaning there.
  */
-export function withSelectionFlags(options: ClusterSelectionOptions, command: string): string {
+export function appendClusterFlags(options: ClusterSelectionOptions, command: string): string {
   const [program = '', ...words] = command.split(' ');
   const isKvorum = program === 'kvorum';
   if (!isKvorum && program !== 'kubectl') return command;
@@ -95,7 +95,7 @@ export function podSelector(cluster: string, component: 'worker' | 'operator' = 
 }
 
 /** Returns the URLs of the ready pods, or of all non-terminating pods if none is ready. */
-export function podEndpoints(pods: readonly WorkerPod[]): string[] {
+export function listPodUrls(pods: readonly WorkerPod[]): string[] {
   const active = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const ready = active.filter(({ status }) =>
     status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True'),

@@ -9,7 +9,7 @@ import { PodConnectionError } from './port-forward.js';
 
 export type ConnectToPod = (pod: string, port: number) => Promise<Duplex>;
 
-export function podFetch(connect: ConnectToPod): AgentFetch {
+export function createPodFetch(connect: ConnectToPod): AgentFetch {
   const agent = new PodAgent(connect);
   return createAgentFetch(({ hostname, port, pathname, search }, { headers, ...options }) => {
     const target = { agent, hostname, port, path: pathname + search };

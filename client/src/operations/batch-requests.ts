@@ -6,16 +6,16 @@ import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** A batch operation in wire format. `key` includes the collection's prefix. */
-export interface OperationRow extends Omit<JsonRow, 'version'>, WriteOptions {
+export interface BatchOperationRow extends Omit<JsonRow, 'version'>, WriteOptions {
   op: string;
 }
 
-export interface ResultRow extends Omit<JsonRow, 'key'> {
+export interface BatchResultRow extends Omit<JsonRow, 'key'> {
   status: number;
 }
 
 interface ResponseBody {
-  results: ResultRow[];
+  results: BatchResultRow[];
 }
 
 /** Maximum number of operations in one batch request, as enforced by the server. */
@@ -29,9 +29,9 @@ const maxLength = 2 ** 20;
 /** Executes `rows` and yields their results in order. `timeoutMs` applies to each request. */
 export async function* executeBatchRows(
   store: HttpCollection<unknown>,
-  rows: readonly OperationRow[],
+  rows: readonly BatchOperationRow[],
   callOptions: CallOptions,
-): AsyncGenerator<ResultRow, void, undefined> {
+): AsyncGenerator<BatchResultRow, void, undefined> {
   for (let from = 0; from < rows.length;) {
     const content = takeRequestRows(rows.slice(from, from + maxOperations));
     const keys = content.map(({ key }) => key.slice(store.prefix.length));
@@ -58,7 +58,7 @@ export async function* executeBatchRows(
  * A request never contains a read of a key followed by a write to that key. A read whose value does not fit
  * in the response is repeated in a later request, and would then wrongly see the write.
  */
-function takeRequestRows(rows: readonly OperationRow[]): readonly OperationRow[] {
+function takeRequestRows(rows: readonly BatchOperationRow[]): readonly BatchOperationRow[] {
   const read = new Set<string>();
   let length = 0;
   const end = rows.findIndex(({ op, key, value = '', valueBase64 = '' }, at) => {

@@ -1,11 +1,11 @@
 /** `batch`: executes many independent operations with few requests. */
-import { executeBatchRows, type OperationRow } from './batch-requests.js';
+import { executeBatchRows, type BatchOperationRow } from './batch-requests.js';
 import type { Collection, WriteOptions } from '../collection.js';
 import { InvalidValueError } from '../errors.js';
 import {
-  writeOptionFields,
+  writeOptionsToJson,
   encodeRowValue,
-  unwrapCollection,
+  asHttpCollection,
   decodeRowValue,
 } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
@@ -56,8 +56,8 @@ export async function batch<Value>(
   operations: readonly BatchOperation<Value>[],
   callOptions: CallOptions = {},
 ): Promise<BatchResult<Value>[]> {
-  const store = unwrapCollection(collection);
-  const rows: OperationRow[] = [];
+  const store = asHttpCollection(collection);
+  const rows: BatchOperationRow[] = [];
   for (const operation of operations) rows.push(await toOperationRow(store, operation));
   try {
     return await collectResults(store, operations, rows, callOptions);
@@ -72,7 +72,7 @@ export async function batch<Value>(
 async function collectResults<Value>(
   store: HttpCollection<Value>,
   operations: readonly BatchOperation<Value>[],
-  rows: readonly OperationRow[],
+  rows: readonly BatchOperationRow[],
   callOptions: CallOptions,
 ): Promise<BatchResult<Value>[]> {
   const results: BatchResult<Value>[] = [];
@@ -96,12 +96,12 @@ async function collectResults<Value>(
 async function toOperationRow<Value>(
   store: HttpCollection<Value>,
   operation: BatchOperation<Value>,
-): Promise<OperationRow> {
+): Promise<BatchOperationRow> {
   // Throws if the key is invalid.
   store.keyTarget(operation.key);
   const key = store.prefix + operation.key;
   if (operation.op === 'get') return { ...operation, key };
-  const options = writeOptionFields(store, operation);
+  const options = writeOptionsToJson(store, operation);
   if (operation.op === 'renew') return { ifMatch: '*', ...operation, key };
   if (operation.op !== 'put') return { ...operation, key };
   // Unknown fields are sent, so that the server reports them.

@@ -1,7 +1,7 @@
 /** `increment`: atomic counters. */
 import type { Collection } from '../collection.js';
 import { KvorumError, OutOfBoundsError } from '../errors.js';
-import { unwrapCollection } from '../transport/json-request.js';
+import { asHttpCollection } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** Options for {@link increment}. */
@@ -40,7 +40,7 @@ export async function increment(
   by = 1,
   { min, max, ttl, ...callOptions }: IncrementOptions = {},
 ): Promise<number> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const parameters = Object.entries({ increment: by, min, max, ttl })
     .filter(([, number]) => number !== undefined)
     .map((pair) => `&${pair.join('=')}`);

@@ -1,7 +1,7 @@
 /** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
 import type { Collection, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError } from '../errors.js';
-import { unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import { listKeys } from './list.js';
 import { deadLetterSegment, originalJobKey } from './queue-keys.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -73,7 +73,7 @@ export async function redrive(
   queue: string,
   { key: onlyKey, ...callOptions }: RedriveOptions = {},
 ): Promise<Redriven> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   if (onlyKey?.startsWith(queue + deadLetterSegment) === false) {
     const message = `${JSON.stringify(onlyKey)} is not in the dead-letter queue ${queue}${deadLetterSegment}`;
     throw invalidRequestError(message, 'malformed-key');

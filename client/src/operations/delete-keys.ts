@@ -1,6 +1,6 @@
 /** `deleteKeys`: deletes all keys with a prefix. */
 import type { Collection } from '../collection.js';
-import { requestJson, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { requestJson, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /**
@@ -34,7 +34,7 @@ export async function deleteKeys(
   collection: Collection<unknown>,
   { prefix = '', all = false, signal, timeoutMs }: DeleteKeysOptions = {},
 ): Promise<number> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const fullPrefix = store.prefix + prefix;
   const query = { prefix: fullPrefix, all: all && fullPrefix === '' ? 'true' : undefined };
   const target = buildRequestTarget('/v1/keys', query);

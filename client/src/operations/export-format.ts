@@ -3,7 +3,7 @@
  * (`{"end":true,"rows":2}`), which proves that the file is complete.
  */
 import { invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { upgradeRow } from './legacy-names.js';
+import { renameLegacyRowFields } from './legacy-names.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
 export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;
@@ -72,7 +72,7 @@ const unpairedSurrogate = /\p{Surrogate}/u;
  * Returns the trailer, the last line of an export file. `rows` is the number of exported keys, and `omitted`
  * is the number of keys that the export skipped.
  */
-export function formatTrailer(rows: number, omitted: number): string {
+export function formatExportTrailer(rows: number, omitted: number): string {
   return `${JSON.stringify({ end: true, rows, ...(omitted > 0 ? { omitted } : {}) })}\n`;
 }
 
@@ -146,7 +146,7 @@ function parseObject(text: string): Record<string, unknown> | undefined {
   try {
     const parsed = JSON.parse(text) as unknown;
     const isObject = typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed);
-    return isObject ? upgradeRow(parsed as Record<string, unknown>) : undefined;
+    return isObject ? renameLegacyRowFields(parsed as Record<string, unknown>) : undefined;
   } catch {
     return undefined;
   }

@@ -2,7 +2,7 @@
 import { rejectLegacyOptions } from './legacy-names.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { unwrapCollection, rowBytes, getRows, type JsonRow } from '../transport/json-request.js';
+import { asHttpCollection, rowValueBytes, fetchPaginatedRows, type JsonRow } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -57,9 +57,9 @@ export async function* history(
   key: string,
   callOptions: CallOptions = {},
 ): AsyncGenerator<HistoryEntry, void, undefined> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const query = { key: store.prefix + key };
-  for await (const row of getRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
+  for await (const row of fetchPaginatedRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
   }
@@ -90,7 +90,7 @@ export async function undo(
 ): Promise<UndoResult> {
   rejectLegacyOptions(options);
   const { to, ifMatch, ttl, owner, ...callOptions } = options;
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const [latest, before] = await readLatestRows(store, key, { limit: '2' }, callOptions);
   if (latest === undefined) throw historyCompactedError(key);
   if (ifMatch !== undefined && ifMatch !== latest.version) {
@@ -133,7 +133,7 @@ async function restoreValue(
   const expiry = hasExpiry || expiring !== true ? {} : ({ ttl: 'keep' } as const);
   const call = store.buildWriteCall('PUT', key, { ...options, ...condition, ...expiry });
   if (contentType !== undefined) call.headers = { ...call.headers, 'Content-Type': contentType };
-  call.body = rowBytes(row);
+  call.body = rowValueBytes(row);
   return (await store.send(call)).version ?? '';
 }
 
@@ -146,7 +146,7 @@ async function readLatestRows(
 ): Promise<HistoryRow[]> {
   const query = { ...range, values: 'true', includeTtl: 'true', key: store.prefix + key };
   const rows: HistoryRow[] = [];
-  for await (const row of getRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
+  for await (const row of fetchPaginatedRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
     rows.push(row);
     // Versions from before the key was created are not needed.
     if (row.created === true || rows.length === Number(range.limit)) break;

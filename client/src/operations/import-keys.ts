@@ -2,9 +2,9 @@
 import type { Collection } from '../collection.js';
 import { KvorumError, UnknownOutcomeError, invalidRequestError } from '../errors.js';
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
-import { rethrowUnsupported } from './export-keys.js';
+import { rethrowWithUpgradeHint } from './export-keys.js';
 import { rejectLegacyOptions } from './legacy-names.js';
-import { requestJsonWrite, unwrapCollection, buildRequestTarget } from '../transport/json-request.js';
+import { requestJsonWrite, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -87,7 +87,7 @@ export async function importKeys(
   options: ImportOptions = {},
 ): Promise<ImportResult> {
   rejectLegacyOptions(options);
-  const run = new ImportRun(unwrapCollection(collection), options);
+  const run = new ImportRun(asHttpCollection(collection), options);
   try {
     await run.sendAll(readExport(source, options.partial === true));
   } catch (error) {
@@ -97,7 +97,7 @@ export async function importKeys(
 }
 
 /** Splits the lines of an export into groups that each fit in one import request. */
-export async function* groupLines(
+export async function* splitIntoImportBatches(
   lines: AsyncIterable<ExportLine> | Iterable<ExportLine>,
 ): AsyncGenerator<ExportLine[], void, undefined> {
   let group: ExportLine[] = [];
@@ -156,7 +156,7 @@ class ImportRun {
   ) {}
 
   async sendAll(lines: AsyncIterable<ExportLine>): Promise<void> {
-    for await (const group of groupLines(lines)) {
+    for await (const group of splitIntoImportBatches(lines)) {
       requireRowsInCollection(this.store.prefix, group);
       const keys = new Set(group.map(({ row }) => row.key));
       // The last row of a key wins. Earlier ones count as stored and then overwritten.
@@ -165,7 +165,7 @@ class ImportRun {
       await this.send(group);
       this.result.rows += superseded.length;
       this.lastLine = group.at(-1)?.number ?? 0;
-      for await (const dependents of groupLines(released)) await this.send(dependents);
+      for await (const dependents of splitIntoImportBatches(released)) await this.send(dependents);
     }
   }
 
@@ -191,7 +191,7 @@ class ImportRun {
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
     const request = requestJsonWrite<ImportResponse>(this.store, keys, call, () => []);
-    const response = await request.catch(rethrowUnsupported);
+    const response = await request.catch(rethrowWithUpgradeHint);
     this.inFlight = [];
     for (const name of summedFields) this.result[name] += response[name] ?? 0;
     const { sampleKeys } = this.result;

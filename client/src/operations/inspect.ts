@@ -1,6 +1,6 @@
 /** Metadata for tools: a key's content type, TTL and placement, and the caller's permissions. */
 import type { Collection, Entry } from '../collection.js';
-import { requestJson, unwrapCollection, getJson } from '../transport/json-request.js';
+import { requestJson, asHttpCollection, getJson } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** Options for {@link inspect}. */
@@ -50,7 +50,7 @@ export async function inspect<Value>(
   key: string,
   { version: pastVersion, ...callOptions }: InspectOptions = {},
 ): Promise<InspectedEntry<Value> | undefined> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const query =
     pastVersion === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(pastVersion)}`;
   const call = { ...callOptions, method: 'GET', target: store.keyTarget(key) + query } as const;
@@ -77,7 +77,7 @@ export function explain(
   key: string,
   callOptions: CallOptions = {},
 ): Promise<Placement> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   return getJson(store, '/v1/explain', { key: store.prefix + key }, 'partition', callOptions);
 }
 
@@ -92,6 +92,6 @@ export function explain(
  * const { subject, rules } = await whoami(kv);
  */
 export function whoami(collection: Collection<unknown>, callOptions: CallOptions = {}): Promise<Identity> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   return requestJson(store, { ...callOptions, method: 'GET', target: '/v1/whoami', field: 'subject' });
 }

@@ -32,7 +32,7 @@ export function rejectLegacyOptions(options: object): void {
 }
 
 /** Renames the fields of a row in place, unless it also has the current name. Returns the row. */
-export function upgradeRow(row: Fields): Fields {
+export function renameLegacyRowFields(row: Fields): Fields {
   for (const [former, current] of Object.entries(legacyFields)) {
     if (!(former in row) || current in row) continue;
     row[current] = row[former];
@@ -42,7 +42,7 @@ export function upgradeRow(row: Fields): Fields {
 }
 
 /** Renames in place the fields of a successful response, and those of the rows in its lists. */
-export function upgradeResponse(response: Fields): void {
+export function renameLegacyResponseFields(response: Fields): void {
   for (const row of [response, ...Object.values(response).flat()])
-    if (typeof row === 'object' && row !== null) upgradeRow(row as Fields);
+    if (typeof row === 'object' && row !== null) renameLegacyRowFields(row as Fields);
 }

@@ -2,10 +2,10 @@
 import type { Collection, Entry } from '../collection.js';
 import { InvalidValueError } from '../errors.js';
 import {
-  unwrapCollection,
+  asHttpCollection,
   decodeRowValue,
   getJson,
-  getRows,
+  fetchPaginatedRows,
   type JsonRow,
 } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -68,7 +68,7 @@ export async function* list<Value>(
   collection: Collection<Value>,
   { onInvalid, ...options }: ListOptions = {},
 ): AsyncGenerator<Entry<Value>, void, undefined> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   for await (const row of listRows(store, { ...options, values: 'true' })) {
     const { version = '' } = row;
     let value: Value;
@@ -97,7 +97,7 @@ export async function* listKeys(
   collection: Collection<unknown>,
   options: ListKeysOptions = {},
 ): AsyncGenerator<ListedKey, void, undefined> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   for await (const row of listRows(store, options)) {
     yield { key: (row.prefix ?? row.key).slice(store.prefix.length), version: row.version };
   }
@@ -117,7 +117,7 @@ export async function count(
   collection: Collection<unknown>,
   { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
 ): Promise<number> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const query = { prefix: store.prefix + prefix, count: 'true' };
   return (await getJson<{ count: number }>(store, '/v1/keys', query, 'count', { signal, timeoutMs })).count;
 }
@@ -131,5 +131,5 @@ export function listRows(
   const after = options.after === undefined ? undefined : store.prefix + options.after;
   const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
   const query = { ...range, delimiter, values, after, limit: pageSize?.toString() };
-  return getRows(store, '/v1/keys', query, 'keys', { signal, timeoutMs });
+  return fetchPaginatedRows(store, '/v1/keys', query, 'keys', { signal, timeoutMs });
 }

@@ -2,12 +2,12 @@
  * Job queues with at-least-once delivery. A queue is a key prefix that contains a `{tag}`, and each job is an
  * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
  */
-import { acquireCancellably } from '../recipes/acquire.js';
+import { acquireOrReleaseOnAbort } from '../recipes/acquire.js';
 import type { Collection, Entry, WriteResult } from '../collection.js';
 import { invalidRequestError } from '../errors.js';
 import type { ClockReading } from '../recipes/keepalive-timing.js';
 import {
-  unwrapCollection,
+  asHttpCollection,
   buildRequestTarget,
   decodeRowValue,
   type JsonRow,
@@ -69,7 +69,7 @@ export interface Released extends WriteResult {
 }
 
 /** A claimed job whose value has not been decoded yet. */
-export interface Delivery {
+export interface RawClaimedJob {
   job: Omit<ClaimedJob<unknown>, 'value'>;
   row: JsonRow;
   /**
@@ -100,7 +100,7 @@ export async function enqueue<Value>(
   value: Value,
   { delay = 0, ...callOptions }: EnqueueOptions = {},
 ): Promise<WriteResult> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const target = `${store.keyTarget(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
   const body = await store.encodeValue(value);
@@ -131,10 +131,10 @@ export async function claim<Value>(
   queue: string,
   options: ClaimOptions = {},
 ): Promise<ClaimedJob<Value> | undefined> {
-  const delivery = await requestDelivery(collection, queue, options);
+  const delivery = await sendClaimRequest(collection, queue, options);
   if (delivery === undefined) return undefined;
   try {
-    return { ...delivery.job, value: await decodeRowValue(unwrapCollection(collection), delivery.row) };
+    return { ...delivery.job, value: await decodeRowValue(asHttpCollection(collection), delivery.row) };
   } catch (error) {
     await release(collection, delivery.job, { timeoutMs: options.timeoutMs }).catch(() => undefined);
     throw error;
@@ -161,7 +161,7 @@ export async function release(
   { delay, cancel = false, minAttempt, ...callOptions }: ReleaseOptions = {},
 ): Promise<Released> {
   if (cancel && delay !== undefined) throw invalidRequestError('Specify either cancel or delay, not both');
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
   const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
   const target = `${store.keyTarget(job.key)}&release=${mode}${count}`;
@@ -172,12 +172,12 @@ export async function release(
 }
 
 /** Sends a claim request. If it is aborted while a job is in transit, that job is released again. */
-export function requestDelivery(
+export function sendClaimRequest(
   collection: Collection<unknown>,
   queue: string,
   { signal, waitMs = 0, timeoutMs, ...options }: ClaimOptions,
-): Promise<Delivery | undefined> {
-  const { prefix, transport } = unwrapCollection(collection);
+): Promise<RawClaimedJob | undefined> {
+  const { prefix, transport } = asHttpCollection(collection);
   const seconds = Math.ceil(Math.min(waitMs, maxClaimWaitMs) / 1_000);
   const target = buildRequestTarget('/v1/claim', {
     prefix: prefix + queue,
@@ -191,7 +191,7 @@ export function requestDelivery(
     timeoutMs: (timeoutMs ?? transport.options.timeoutMs) + 1_000 * seconds,
     waitMs: 1_000 * seconds,
   };
-  const send = async (signal: AbortSignal | undefined): Promise<Delivery | undefined> => {
+  const send = async (signal: AbortSignal | undefined): Promise<RawClaimedJob | undefined> => {
     const { monotonicMs, wallMs } = readClocks();
     const response = await transport.send({ ...callOptions, method: 'POST', target, signal, read });
     if (response.status === 204) return undefined;
@@ -200,7 +200,7 @@ export function requestDelivery(
     const since = { monotonicMs: monotonicMs + response.waitedMs, wallMs: wallMs + response.waitedMs };
     return { job, row, since };
   };
-  return acquireCancellably(signal, send, async (unwanted, releaseLimits) => {
+  return acquireOrReleaseOnAbort(signal, send, async (unwanted, releaseLimits) => {
     if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });
   });
 }

@@ -1,6 +1,6 @@
 /** `renew`: TTL renewal for keys and job claims. */
 import type { Collection, WriteResult } from '../collection.js';
-import { unwrapCollection } from '../transport/json-request.js';
+import { asHttpCollection } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /** Options for {@link renew}. */
@@ -29,7 +29,7 @@ export async function renew(
   seconds: number,
   { ifMatch, ...callOptions }: RenewOptions = {},
 ): Promise<WriteResult> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const { version = '' } = await store.send({
     ...callOptions,
     method: 'POST',

@@ -1,9 +1,9 @@
 /** `verifyExport`: validates an export file, and optionally compares it with a cluster. */
-import { executeBatchRows, type ResultRow } from './batch-requests.js';
+import { executeBatchRows, type BatchResultRow } from './batch-requests.js';
 import type { Collection } from '../collection.js';
 import { readExport, type ExportRow, type ExportSource } from './export-format.js';
-import { groupLines, requireRowsInCollection } from './import-keys.js';
-import { unwrapCollection, buildRequestTarget, rowBytes, getJson } from '../transport/json-request.js';
+import { splitIntoImportBatches, requireRowsInCollection } from './import-keys.js';
+import { asHttpCollection, buildRequestTarget, rowValueBytes, getJson } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -55,13 +55,13 @@ const maxConcurrentReads = 16;
 export async function verifyExport(source: ExportSource, options: VerifyOptions = {}): Promise<VerifyResult> {
   const { against, onDifference, partial = false, signal, timeoutMs } = options;
   const result = { rows: 0, expired: 0, different: 0 };
-  for await (const lines of groupLines(readExport(source, partial))) {
+  for await (const lines of splitIntoImportBatches(readExport(source, partial))) {
     signal?.throwIfAborted();
     const rows = lines.map(({ row }) => row).filter((row) => !isExpired(row));
     result.rows += lines.length;
     result.expired += lines.length - rows.length;
     if (against === undefined) continue;
-    const store = unwrapCollection(against);
+    const store = asHttpCollection(against);
     requireRowsInCollection(store.prefix, lines);
     for await (const [row, difference] of findDifferences(store, rows, { signal, timeoutMs })) {
       // The row may have expired while it was compared.
@@ -108,12 +108,12 @@ async function* findDifferences(
   }
 }
 
-function isEqual(row: ExportRow, found: ResultRow): boolean {
+function isEqual(row: ExportRow, found: BatchResultRow): boolean {
   if (row.deleted === true || found.status === notFoundStatus)
     return row.deleted === true && found.status === notFoundStatus;
   if (found.status === tooLargeStatus || (row.contentType ?? '') !== (found.contentType ?? '')) return false;
   if (row.value !== undefined && found.value !== undefined) return row.value === found.value;
-  const [expected, actual] = [rowBytes(row), rowBytes(found)];
+  const [expected, actual] = [rowValueBytes(row), rowValueBytes(found)];
   return expected.length === actual.length && expected.every((byte, at) => byte === actual[at]);
 }
 

@@ -6,7 +6,7 @@ import type { Collection, Entry } from '../collection.js';
 import { InvalidValueError, KvorumError } from '../errors.js';
 import {
   requestJson,
-  unwrapCollection,
+  asHttpCollection,
   buildRequestTarget,
   decodeRowValue,
   type JsonRow,
@@ -107,7 +107,7 @@ export function watch<Value>(
   collection: Collection<Value>,
   { prefix = '', initial = false, signal, timeoutMs = defaultTimeoutMs }: WatchOptions = {},
 ): Watch<Change<Value>> {
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const query = { prefix: store.prefix + prefix, values: 'true' };
   const callOptions = { signal, timeoutMs };
   const start = currentCursor(store, query, callOptions);
@@ -153,7 +153,7 @@ export function watch<Value>(
  */
 export function watchKeys(collection: Collection<unknown>, options: WatchKeysOptions = {}): Watch<KeyChange> {
   const { key, prefix = key === undefined ? '' : undefined, signal, timeoutMs = defaultTimeoutMs } = options;
-  const store = unwrapCollection(collection);
+  const store = asHttpCollection(collection);
   const absolute = (name: string | undefined) => (name === undefined ? name : store.prefix + name);
   const query = { key: absolute(key), prefix: absolute(prefix) };
   const callOptions = { signal, timeoutMs };

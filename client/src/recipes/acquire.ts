@@ -12,7 +12,7 @@ const releaseTimeoutMs = 2_000;
  *
  * @throws The reason of `signal` if it aborts before the request has completed.
  */
-export async function acquireCancellably<Result>(
+export async function acquireOrReleaseOnAbort<Result>(
   signal: AbortSignal | undefined,
   request: (signal: AbortSignal | undefined) => Promise<Result>,
   release: (result: Result, callOptions: CallOptions) => Promise<unknown>,

@@ -7,7 +7,7 @@ import {
   UnsupportedError,
   invalidRequestError,
 } from '../errors.js';
-import { unwrapCollection, decodeRowValue, getRows } from '../transport/json-request.js';
+import { asHttpCollection, decodeRowValue, fetchPaginatedRows } from '../transport/json-request.js';
 import { runWithKeepalive } from './keepalive.js';
 import type { Lock } from './lock.js';
 import { deadLetterSegment, belongsToQueue } from '../operations/queue-keys.js';
@@ -15,9 +15,9 @@ import {
   defaultClaimTtl,
   maxClaimWaitMs,
   release,
-  requestDelivery,
+  sendClaimRequest,
   type ClaimedJob,
-  type Delivery,
+  type RawClaimedJob,
   type RetryOptions,
 } from '../operations/queue.js';
 import { sleep } from '../transport/timeout.js';
@@ -130,9 +130,9 @@ class Consumer<Value> {
       const idleWaitMs = isIdle ? emptyCheckMs : 0;
       const waitMs = untilEmpty ? idleWaitMs : maxClaimWaitMs;
       const options = { ttl, maxAttempts, retryAfter, maxRetryAfter, waitMs, signal };
-      let delivery: Delivery | undefined;
+      let delivery: RawClaimedJob | undefined;
       try {
-        delivery = await requestDelivery(this.collection, this.queue, options);
+        delivery = await sendClaimRequest(this.collection, this.queue, options);
         if (delivery === undefined && untilEmpty && !(await this.hasJobs(signal))) break;
       } catch (error) {
         if (isStopped()) break;
@@ -146,7 +146,7 @@ class Consumer<Value> {
     }
   }
 
-  private async process(delivery: Delivery): Promise<void> {
+  private async process(delivery: RawClaimedJob): Promise<void> {
     if (await this.reportMissedFailure(delivery)) return;
     const { key, version } = delivery.job;
     const { ttl = defaultClaimTtl } = this.options;
@@ -156,7 +156,7 @@ class Consumer<Value> {
     const attempt: { claim?: Lock; value?: Value; hasReturned?: true } = {};
     const handle = async (claim: Lock) => {
       attempt.claim = claim;
-      const value = await decodeRowValue(unwrapCollection(this.collection), delivery.row);
+      const value = await decodeRowValue(asHttpCollection(this.collection), delivery.row);
       attempt.value = value;
       await this.handler({
         ...delivery.job,
@@ -205,7 +205,7 @@ class Consumer<Value> {
    * Corrects the server's attempt count for a job if the count misses an earlier failure (see `rewritten`).
    * The correction releases the job. Returns true in that case, and the caller must then not process the job.
    */
-  private async reportMissedFailure({ job }: Delivery): Promise<boolean> {
+  private async reportMissedFailure({ job }: RawClaimedJob): Promise<boolean> {
     const failure = this.rewritten.get(job.key);
     if (failure === undefined || failure.isReported) return false;
     failure.isReported = true;
@@ -222,11 +222,11 @@ class Consumer<Value> {
 
   /** Returns whether the queue contains any job that is not dead-lettered. */
   private async hasJobs(signal: AbortSignal): Promise<boolean> {
-    const store = unwrapCollection(this.collection);
+    const store = asHttpCollection(this.collection);
     const prefix = store.prefix + this.queue;
     // The delimiter collapses the dead-letter queue into one row without a key.
     const query = { prefix, delimiter: deadLetterSegment, limit: '10' };
-    for await (const { key } of getRows<{ key?: string }>(store, '/v1/keys', query, 'keys', { signal }))
+    for await (const { key } of fetchPaginatedRows<{ key?: string }>(store, '/v1/keys', query, 'keys', { signal }))
       if (key !== undefined && belongsToQueue(prefix, key)) return true;
     return false;
   }

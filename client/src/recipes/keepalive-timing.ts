@@ -28,7 +28,7 @@ const checksPerTtl = 10;
 const maxCheckIntervalMs = 1_000;
 
 /** Returns the time between the moment a holder considers its lock lost and the earliest possible expiry. */
-export function safetyMarginMs(ttlMs: number): number {
+export function expirySafetyMarginMs(ttlMs: number): number {
   return (1 - trustedTtlFraction) * ttlMs;
 }
 
@@ -36,7 +36,7 @@ export function startKeepaliveTiming(since: ClockReading, ttlMs: number): Keepal
   return { ttlMs, since, renewAtMs: since.monotonicMs + ttlMs / renewalsPerTtl };
 }
 
-export function timingAfterFailure(timing: KeepaliveTiming, { monotonicMs }: ClockReading): KeepaliveTiming {
+export function timingAfterFailedRenewal(timing: KeepaliveTiming, { monotonicMs }: ClockReading): KeepaliveTiming {
   return { ...timing, renewAtMs: monotonicMs + Math.min(retryDelayMs, timing.ttlMs / renewalsPerTtl) };
 }
 
@@ -44,7 +44,7 @@ export function timingAfterFailure(timing: KeepaliveTiming, { monotonicMs }: Clo
  * Returns the milliseconds for which the lock is still guaranteed to be held; 0 means that it may be lost.
  * Elapsed time is measured on both the monotonic and the wall clock, and the larger value is used.
  */
-export function remainingHoldMs({ ttlMs, since }: KeepaliveTiming, now: ClockReading): number {
+export function remainingLockTimeMs({ ttlMs, since }: KeepaliveTiming, now: ClockReading): number {
   const elapsedMs = Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs);
   return Math.max(0, trustedTtlFraction * ttlMs - elapsedMs);
 }
@@ -53,11 +53,11 @@ export function remainingHoldMs({ ttlMs, since }: KeepaliveTiming, now: ClockRea
  * Returns how often to check whether a lock may have expired, in milliseconds. A single timer is not enough,
  * because timers do not count the time during which the host is suspended.
  */
-export function checkIntervalMs(ttlMs: number): number {
+export function expiryCheckIntervalMs(ttlMs: number): number {
   return Math.min(maxCheckIntervalMs, ttlMs / checksPerTtl);
 }
 
 /** Returns the delay until the next check, or 0 if the lock may be lost. */
-export function nextCheckDelayMs(timing: KeepaliveTiming, now: ClockReading): number {
-  return Math.min(checkIntervalMs(timing.ttlMs), remainingHoldMs(timing, now));
+export function nextExpiryCheckDelayMs(timing: KeepaliveTiming, now: ClockReading): number {
+  return Math.min(expiryCheckIntervalMs(timing.ttlMs), remainingLockTimeMs(timing, now));
 }

@@ -5,10 +5,10 @@
 import type { Collection } from '../collection.js';
 import { ConflictError, LockLostError } from '../errors.js';
 import {
-  timingAfterFailure,
+  timingAfterFailedRenewal,
   startKeepaliveTiming,
-  remainingHoldMs,
-  nextCheckDelayMs,
+  remainingLockTimeMs,
+  nextExpiryCheckDelayMs,
   type ClockReading,
   type KeepaliveTiming,
 } from './keepalive-timing.js';
@@ -16,13 +16,13 @@ import type { Lock } from './lock.js';
 import { renew } from '../operations/renewal.js';
 import { sleep } from '../transport/timeout.js';
 
-export interface HeldResource {
+export interface HeldLockOrClaim {
   token: string;
   /** The earliest time at which the TTL of the lock or claim can have started on the server. */
   since: ClockReading;
 }
 
-interface Lease extends HeldResource {
+interface Lease extends HeldLockOrClaim {
   collection: Collection<unknown>;
   key: string;
   /** Description of the lock or claim, for error messages. */
@@ -64,11 +64,11 @@ export async function runWithKeepalive<Result>(
   const lock = {
     // Synchronous work blocks the timers, so each access checks the clock.
     get signal() {
-      if (!isDone.signal.aborted && remainingHoldMs(state.timing, readClocks()) === 0) markLost(state);
+      if (!isDone.signal.aborted && remainingLockTimeMs(state.timing, readClocks()) === 0) markLost(state);
       return workAbort.signal;
     },
     token,
-    remainingMs: () => remainingHoldMs(state.timing, readClocks()),
+    remainingMs: () => remainingLockTimeMs(state.timing, readClocks()),
   };
   try {
     lock.signal.throwIfAborted();
@@ -90,7 +90,7 @@ export async function runWithKeepalive<Result>(
 async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
   const { collection, key, token, since, ttlMs, signal } = lease;
   const [timing, now] = [startKeepaliveTiming(since, ttlMs), readClocks()];
-  if (remainingHoldMs(timing, now) > ttlMs / 3) return timing;
+  if (remainingLockTimeMs(timing, now) > ttlMs / 3) return timing;
   return renew(collection, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
     () => startKeepaliveTiming(now, ttlMs),
     () => timing,
@@ -108,10 +108,10 @@ async function renewUntilDone(
   release: (timeLeftMs: number) => Promise<unknown>,
 ): Promise<void> {
   const { collection, key, ttlMs, workAbort, isDone, token } = state;
-  const remainingMs = () => remainingHoldMs(state.timing, readClocks());
+  const remainingMs = () => remainingLockTimeMs(state.timing, readClocks());
   let timer: ReturnType<typeof setTimeout> | undefined;
   const checkExpiry = () => {
-    const waitMs = nextCheckDelayMs(state.timing, readClocks());
+    const waitMs = nextExpiryCheckDelayMs(state.timing, readClocks());
     if (waitMs > 0) timer = setTimeout(checkExpiry, waitMs);
     else markLost(state);
   };
@@ -126,7 +126,7 @@ async function renewUntilDone(
       state.timing = startKeepaliveTiming(sentAt, ttlMs);
     } catch (error) {
       if (error instanceof ConflictError) markLost(state, error);
-      state.timing = timingAfterFailure(state.timing, readClocks());
+      state.timing = timingAfterFailedRenewal(state.timing, readClocks());
     }
   }
   // The work may keep running for a while after its signal was aborted.

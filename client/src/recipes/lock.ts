@@ -1,5 +1,5 @@
 /** `withLock`: a distributed lock, implemented as a key whose TTL is renewed while the work runs. */
-import { acquireCancellably } from './acquire.js';
+import { acquireOrReleaseOnAbort } from './acquire.js';
 import { text } from '../codecs.js';
 import type { Collection } from '../collection.js';
 import {
@@ -9,8 +9,8 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from '../errors.js';
-import { unwrapCollection } from '../transport/json-request.js';
-import { readClocks, runWithKeepalive, type HeldResource } from './keepalive.js';
+import { asHttpCollection } from '../transport/json-request.js';
+import { readClocks, runWithKeepalive, type HeldLockOrClaim } from './keepalive.js';
 import { sleep } from '../transport/timeout.js';
 import { pollChanges } from '../operations/watch.js';
 import type { HttpCollection } from '../http-collection.js';
@@ -98,16 +98,16 @@ async function acquireLock(
   locks: Collection<string>,
   key: string,
   options: LockOptions,
-): Promise<HeldResource> {
+): Promise<HeldLockOrClaim> {
   const { ttl = defaultTtl, signal, holder = '' } = options;
-  const store = unwrapCollection(locks);
+  const store = asHttpCollection(locks);
   const { waitMs = store.transport.options.timeoutMs } = options;
   const deadline = performance.now() + waitMs;
   let cursor: string | undefined;
   for (;;) {
     const since = readClocks();
     try {
-      const { version } = await acquireCancellably(
+      const { version } = await acquireOrReleaseOnAbort(
         signal,
         (inner) => locks.put(key, holder, { ttl, ifAbsent: true, signal: inner }),
         (taken, callOptions) => locks.delete(key, { ...callOptions, ifMatch: taken.version }),

@@ -7,15 +7,15 @@ import { ConflictError, invalidRequestError } from '../errors.js';
 import {
   requestJson,
   requestJsonWrite,
-  rowBytes,
-  writeOptionFields,
+  rowValueBytes,
+  writeOptionsToJson,
   encodeRowValue,
-  unwrapCollection,
+  asHttpCollection,
   type JsonRow,
 } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import { sleep } from '../transport/timeout.js';
-import { createCountdown, type CallOptions } from '../transport/transport.js';
+import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
 
 /**
  * The handle passed to the callback of {@link transaction}. Writes are buffered until the callback returns.
@@ -128,8 +128,8 @@ export async function transaction<Value, Result>(
   work: (t: Transaction<Value>) => Result | Promise<Result>,
   { signal, timeoutMs }: CallOptions = {},
 ): Promise<Result> {
-  const store = unwrapCollection(collection);
-  const remainingMs = createCountdown(timeoutMs ?? store.transport.options.timeoutMs, false);
+  const store = asHttpCollection(collection);
+  const remainingMs = createTimeoutCountdown(timeoutMs ?? store.transport.options.timeoutMs, false);
   const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
   let unexplainedConflicts = 0;
@@ -203,7 +203,7 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   put(key: string, value: Value, options: WriteOptions = {}): void {
-    const fields = writeOptionFields(this.store, options);
+    const fields = writeOptionsToJson(this.store, options);
     this.write({ op: 'put', key, value, ...fields });
     const { ttl, ...conditions } = fields;
     this.hasOwnConditions ||= ttl === 'keep' || Object.keys(conditions).length > 0;
@@ -277,7 +277,7 @@ async function readAll(
   const known: Reads = new Map();
   for (const [at, key] of keys.entries()) {
     const { absent = false, version = '', ...row } = rows[at] ?? { key, absent: true };
-    known.set(key, Promise.resolve(absent ? undefined : { key, value: rowBytes(row), version }));
+    known.set(key, Promise.resolve(absent ? undefined : { key, value: rowValueBytes(row), version }));
   }
   return known;
 }

@@ -8,18 +8,18 @@ import {
   toBytes,
   validateKey,
   problemResponse,
-  rowFields,
-  type MemoryResponse,
+  rowToJsonFields,
+  type FakeHttpResponse,
 } from './in-memory-responses.js';
-import type { MemoryTable } from './in-memory-table.js';
-import { canOwnDependents } from './in-memory-write.js';
+import type { FakeStoreTable } from './in-memory-table.js';
+import { canOwnDependentKeys } from './in-memory-write.js';
 
 type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'ownerMissing' | 'conflict';
 
 const maxSamples = 10;
 
 /** Responds with all rows of a prefix as one page. */
-export function exportRows(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
+export function exportRows(table: FakeStoreTable, parameters: URLSearchParams): FakeHttpResponse {
   const all = table.keys(parameters.get('prefix') ?? '').flatMap((key) => {
     const row = table.get(key);
     if (row === undefined) return [];
@@ -29,7 +29,7 @@ export function exportRows(table: MemoryTable, parameters: URLSearchParams): Mem
     const ttl = timeLeftMs === Infinity || owner !== undefined ? undefined : Math.max(1, timeLeftMs) / 1_000;
     const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
     const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
-    return [{ key, ...rowFields(row), ttl, expiresAt, notBefore, owner }];
+    return [{ key, ...rowToJsonFields(row), ttl, expiresAt, notBefore, owner }];
   });
   const omits = parameters.get('omitExpiring') === 'true';
   const keys = all.filter((row) => !omits || (row.ttl ?? row.owner) === undefined);
@@ -38,10 +38,10 @@ export function exportRows(table: MemoryTable, parameters: URLSearchParams): Mem
 
 /** Stores the rows of one request of `importKeys`. */
 export async function importRows(
-  table: MemoryTable,
+  table: FakeStoreTable,
   parameters: URLSearchParams,
   { body = '' }: FetchInit,
-): Promise<MemoryResponse> {
+): Promise<FakeHttpResponse> {
   const onConflict = parameters.get('onConflict');
   const isDryRun = parameters.get('dryRun') === 'true';
   if (isDryRun && onConflict === null)
@@ -83,7 +83,7 @@ export async function importRows(
 }
 
 function importRow(
-  table: MemoryTable,
+  table: FakeStoreTable,
   row: ExportRow,
   onConflict: string | null,
   isDryRun: boolean,
@@ -105,7 +105,7 @@ function importRow(
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;
-  if (owner !== undefined && !canOwnDependents(table.get(owner))) return 'ownerMissing';
+  if (owner !== undefined && !canOwnDependentKeys(table.get(owner))) return 'ownerMissing';
   const version = table.nextVersion();
   const expiresAtMs = owner === undefined ? performance.now() + timeLeftMs : Infinity;
   const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();

@@ -2,19 +2,19 @@
 import {
   okResponse,
   problemResponse,
-  rowFields,
+  rowToJsonFields,
   valueResponse,
-  type MemoryResponse,
+  type FakeHttpResponse,
 } from './in-memory-responses.js';
-import type { MemoryTable } from './in-memory-table.js';
+import type { FakeStoreTable } from './in-memory-table.js';
 
-export function readPastVersion(table: MemoryTable, key: string, version: string): MemoryResponse {
+export function readPastVersion(table: FakeStoreTable, key: string, version: string): FakeHttpResponse {
   const row = table.changesOf(key).find((change) => change.version === version)?.row;
   if (row !== undefined) return valueResponse(row);
   return problemResponse('key-not-found', 'The key has no value at that version.');
 }
 
-export function listVersions(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
+export function listVersions(table: FakeStoreTable, parameters: URLSearchParams): FakeHttpResponse {
   const key = parameters.get('key') ?? '';
   const changes = table.changesOf(key);
   const from = Number(parameters.get('after') ?? 0);
@@ -26,7 +26,7 @@ export function listVersions(table: MemoryTable, parameters: URLSearchParams): M
     if (row === undefined) return { version, deleted: true };
     const before = changes[changes.indexOf(change) + 1];
     return {
-      ...rowFields(row),
+      ...rowToJsonFields(row),
       bytes: row.value.length,
       ...(row.expiresAtMs < Infinity || row.owner !== undefined ? { expiring: true } : {}),
       ...(before?.row === undefined ? { created: true } : {}),

@@ -7,30 +7,30 @@ import {
   validateKey,
   computeIncrement,
   problemResponse,
-  rowFields,
+  rowToJsonFields,
   type IncrementArguments,
-  type MemoryResponse,
+  type FakeHttpResponse,
 } from './in-memory-responses.js';
 import { exportRows, importRows } from './in-memory-export.js';
 import { listVersions } from './in-memory-history.js';
 import { claimJob, isValidDelay, redriveJob, storeJob } from './in-memory-queue.js';
-import type { MemoryChange, MemoryRow, MemoryTable } from './in-memory-table.js';
+import type { FakeStoreChange, FakeStoreRow, FakeStoreTable } from './in-memory-table.js';
 import {
-  canOwnDependents,
+  canOwnDependentKeys,
   expiryAfterWrite,
   validateExpiry,
   extendTtl,
-  unmetCondition,
-  type MemoryWrite,
+  findFailedPrecondition,
+  type FakeStoreWrite,
 } from './in-memory-write.js';
 
 type RequestHandler = (
-  table: MemoryTable,
+  table: FakeStoreTable,
   parameters: URLSearchParams,
   init: FetchInit,
-) => MemoryResponse | Promise<MemoryResponse>;
+) => FakeHttpResponse | Promise<FakeHttpResponse>;
 
-interface Operation extends Partial<IncrementArguments>, MemoryWrite {
+interface Operation extends Partial<IncrementArguments>, FakeStoreWrite {
   value?: string;
   valueBase64?: string;
   contentType?: string;
@@ -63,14 +63,14 @@ export const multiKeyHandlers: Record<string, RequestHandler | undefined> = {
 
 const maxPageRows = 1_000;
 
-function performBatch(table: MemoryTable, _parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+function performBatch(table: FakeStoreTable, _parameters: URLSearchParams, init: FetchInit): FakeHttpResponse {
   const operations = JSON.parse(String(init.body ?? '')) as Operation[];
   const problem = validateOperations(operations);
   if (problem !== undefined) return problem;
   return okResponse({ results: operations.map((operation) => executeOperation(table, operation)) });
 }
 
-function validateOperations(operations: readonly Operation[]): MemoryResponse | undefined {
+function validateOperations(operations: readonly Operation[]): FakeHttpResponse | undefined {
   return operations
     .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
     .find((found) => found !== undefined);
@@ -82,20 +82,20 @@ function validateOperations(operations: readonly Operation[]): MemoryResponse | 
  *
  * @param transaction - The writes of the same transaction, which may create or delete the owner key.
  */
-function isWritable(table: MemoryTable, write: Operation, transaction: readonly Operation[] = []): boolean {
-  if (unmetCondition(write, table.get(write.key)) !== undefined) return false;
+function isWritable(table: FakeStoreTable, write: Operation, transaction: readonly Operation[] = []): boolean {
+  if (findFailedPrecondition(write, table.get(write.key)) !== undefined) return false;
   if (write.owner === undefined) return true;
   const stored = table.get(write.owner);
   const written = transaction.find(({ key }) => key === write.owner);
   return written === undefined
-    ? canOwnDependents(stored)
-    : written.op !== 'delete' && canOwnDependents(expiryAfterWrite(written, stored));
+    ? canOwnDependentKeys(stored)
+    : written.op !== 'delete' && canOwnDependentKeys(expiryAfterWrite(written, stored));
 }
 
-function executeOperation(table: MemoryTable, operation: Operation): object {
+function executeOperation(table: FakeStoreTable, operation: Operation): object {
   const { op, key, ttl } = operation;
   const row = table.get(key);
-  if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...rowFields(row) };
+  if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...rowToJsonFields(row) };
   if (!isWritable(table, operation)) return { status: 412, version: row?.version };
   if (op === 'renew' && row !== undefined)
     return { status: 200, version: row.version, ...extendTtl(row, Number(ttl)) };
@@ -106,7 +106,7 @@ function executeOperation(table: MemoryTable, operation: Operation): object {
   return { status: row === undefined ? 201 : 200, version };
 }
 
-function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryResponse {
+function deleteKeys(table: FakeStoreTable, prefix: string, isAll: boolean): FakeHttpResponse {
   if ((prefix === '') !== isAll) {
     return problemResponse('malformed-query', 'Specify either a prefix or all=true.');
   }
@@ -115,7 +115,7 @@ function deleteKeys(table: MemoryTable, prefix: string, isAll: boolean): MemoryR
   return okResponse({ deleted: keys.length, complete: true });
 }
 
-function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: FetchInit): MemoryResponse {
+function listKeys(table: FakeStoreTable, parameters: URLSearchParams, { method }: FetchInit): FakeHttpResponse {
   const text = (name: string) => parameters.get(name) ?? '';
   const [prefix, delimiter, after] = ['prefix', 'delimiter', 'after'].map(text) as [string, string, string];
   if (method === 'DELETE') return deleteKeys(table, prefix, text('all') === 'true');
@@ -134,12 +134,12 @@ function listKeys(table: MemoryTable, parameters: URLSearchParams, { method }: F
     if (isCommonPrefix) return [{ prefix: key }];
     const row = table.get(key);
     if (row === undefined) return [];
-    return [{ key, ...(text('values') === 'true' ? rowFields(row) : { version: row.version }) }];
+    return [{ key, ...(text('values') === 'true' ? rowToJsonFields(row) : { version: row.version }) }];
   });
   return okResponse({ keys: rows, ...(left.length > page.length ? { nextAfter: page.at(-1) } : {}) });
 }
 
-function transact(table: MemoryTable, _parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+function transact(table: FakeStoreTable, _parameters: URLSearchParams, init: FetchInit): FakeHttpResponse {
   const { body = '' } = init;
   const { if: conditions = [], do: operations = [], read = [] } = JSON.parse(String(body)) as Transaction;
   const keys = [...conditions, ...operations].map(({ key }) => key).concat(read);
@@ -158,7 +158,7 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, init: FetchI
   }
   const rows = read.map((key) => {
     const row = table.get(key);
-    return row === undefined ? { key, absent: true } : { key, ...rowFields(row) };
+    return row === undefined ? { key, absent: true } : { key, ...rowToJsonFields(row) };
   });
   const numbers: number[] = [];
   for (const { op, key, by = 0, min = null, max = null } of operations) {
@@ -191,14 +191,14 @@ function transact(table: MemoryTable, _parameters: URLSearchParams, init: FetchI
 }
 
 async function waitForChanges(
-  table: MemoryTable,
+  table: FakeStoreTable,
   parameters: URLSearchParams,
   { signal }: FetchInit,
-): Promise<MemoryResponse> {
+): Promise<FakeHttpResponse> {
   const giveUpAt = performance.now() + 1_000 * Number(parameters.get('wait'));
   const since = Number(parameters.get('since') ?? table.position);
   const [key, prefix] = [parameters.get('key'), parameters.get('prefix')];
-  const isWatched = (change: MemoryChange) =>
+  const isWatched = (change: FakeStoreChange) =>
     change.key === key || (prefix !== null && change.key.startsWith(prefix));
   for (;;) {
     const changes = table.since(since)?.filter(isWatched);
@@ -212,11 +212,11 @@ async function waitForChanges(
   }
 }
 
-function toChangeRow({ row, ...change }: MemoryChange): object {
-  return row === undefined ? { ...change, deleted: true } : { ...change, ...rowFields(row) };
+function toChangeRow({ row, ...change }: FakeStoreChange): object {
+  return row === undefined ? { ...change, deleted: true } : { ...change, ...rowToJsonFields(row) };
 }
 
-function buildRow(operation: Operation, version: string, before?: MemoryRow): MemoryRow {
+function buildRow(operation: Operation, version: string, before?: FakeStoreRow): FakeStoreRow {
   const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
   const bytes = toBytes(value ?? decodeBase64(valueBase64));

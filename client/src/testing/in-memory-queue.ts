@@ -4,10 +4,10 @@ import {
   okResponse,
   toBytes,
   problemResponse,
-  rowFields,
-  type MemoryResponse,
+  rowToJsonFields,
+  type FakeHttpResponse,
 } from './in-memory-responses.js';
-import type { MemoryRow, MemoryTable } from './in-memory-table.js';
+import type { FakeStoreRow, FakeStoreTable } from './in-memory-table.js';
 import { belongsToQueue, originalJobKey } from '../operations/queue-keys.js';
 
 const numberDigits = 16;
@@ -15,7 +15,7 @@ const jobNumber = /^0\d{15}(?=\.|$)/;
 const maxClaimSeconds = 86_400;
 const maxDelaySeconds = 365 * 86_400;
 const tag = /\{[^}]+\}/;
-const none: MemoryResponse = { status: 204 };
+const none: FakeHttpResponse = { status: 204 };
 
 /** Returns whether `seconds` is a valid delay for a new job. */
 export function isValidDelay(seconds: number): boolean {
@@ -23,7 +23,7 @@ export function isValidDelay(seconds: number): boolean {
 }
 
 /** Stores a job under a unique key that sorts behind the queue's other jobs, and returns that key. */
-export function storeJob(table: MemoryTable, queue: string, row: MemoryRow, delaySeconds: number): string {
+export function storeJob(table: FakeStoreTable, queue: string, row: FakeStoreRow, delaySeconds: number): string {
   const [epoch = 0, seq = 0] = row.version.split('-').map(Number);
   const numbers = table.keys(queue).map((key) => jobNumber.exec(key.slice(queue.length))?.[0]);
   const number = Math.max(seq, Number(numbers.findLast((found) => found !== undefined) ?? 0) + 1);
@@ -34,11 +34,11 @@ export function storeJob(table: MemoryTable, queue: string, row: MemoryRow, dela
 }
 
 export function enqueueJob(
-  table: MemoryTable,
+  table: FakeStoreTable,
   queue: string,
   parameters: URLSearchParams,
   { headers, body = '' }: FetchInit,
-): MemoryResponse {
+): FakeHttpResponse {
   if (!tag.test(queue)) return problemResponse('malformed-key', 'The name of a queue must contain a {tag}.');
   const delay = Number(parameters.get('delay'));
   if (!isValidDelay(delay)) return outOfRange('delay', maxDelaySeconds);
@@ -49,7 +49,7 @@ export function enqueueJob(
 }
 
 /** Ends a claim. The parameter `release` is `backoff`, `cancel`, or a delay in seconds. */
-export function releaseJob(table: MemoryTable, key: string, parameters: URLSearchParams): MemoryResponse {
+export function releaseJob(table: FakeStoreTable, key: string, parameters: URLSearchParams): FakeHttpResponse {
   const mode = parameters.get('release') ?? '';
   const minAttempt = Number(parameters.get('minAttempt'));
   const isValid = mode === 'backoff' && Number.isInteger(minAttempt) && minAttempt >= 1 && minAttempt <= 1e6;
@@ -71,7 +71,7 @@ export function releaseJob(table: MemoryTable, key: string, parameters: URLSearc
   return okResponse(result.key === key ? result : { ...result, deadLettered: true }, result.version);
 }
 
-export function redriveJob(table: MemoryTable, parameters: URLSearchParams): MemoryResponse {
+export function redriveJob(table: FakeStoreTable, parameters: URLSearchParams): FakeHttpResponse {
   const deadKey = parameters.get('key') ?? '';
   const [key, row] = [originalJobKey(deadKey), table.get(deadKey)];
   if (key === undefined) return problemResponse('malformed-key', 'The key is not in a dead-letter queue.');
@@ -84,10 +84,10 @@ export function redriveJob(table: MemoryTable, parameters: URLSearchParams): Mem
 }
 
 export async function claimJob(
-  table: MemoryTable,
+  table: FakeStoreTable,
   parameters: URLSearchParams,
   { signal }: FetchInit,
-): Promise<MemoryResponse> {
+): Promise<FakeHttpResponse> {
   const queue = parameters.get('prefix') ?? '';
   const number = (name: string, otherwise: number) => Number(parameters.get(name) ?? otherwise);
   const ttl = number('ttl', 30);
@@ -113,7 +113,7 @@ export async function claimJob(
       const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
       const claimed = { ...row, version, heldUntil: now + 1_000 * ttl, attempts: attempt, delivery };
       table.put(key, claimed);
-      const response = okResponse({ key, ...rowFields(claimed), claimExpiresIn: ttl, attempt }, version);
+      const response = okResponse({ key, ...rowToJsonFields(claimed), claimExpiresIn: ttl, attempt }, version);
       const waited = String((now - startedAt) / 1_000);
       return { ...response, headers: { ...response.headers, 'kvorum-waited-seconds': waited } };
     }
@@ -123,6 +123,6 @@ export async function claimJob(
   }
 }
 
-function outOfRange(name: string, max: number): MemoryResponse {
+function outOfRange(name: string, max: number): FakeHttpResponse {
   return problemResponse('malformed-query', `Invalid ${name}: expected a number up to ${max}.`);
 }

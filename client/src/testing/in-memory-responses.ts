@@ -1,10 +1,10 @@
 /** Response builders and validation shared by the handlers of the in-memory store. */
 import { encodeBase64 } from '../transport/base64.js';
-import type { MemoryRow } from './in-memory-table.js';
+import type { FakeStoreRow } from './in-memory-table.js';
 
 const maxKeyBytes = 1_024;
 
-export interface MemoryResponse {
+export interface FakeHttpResponse {
   status: number;
   headers?: Record<string, string>;
   body?: Uint8Array<ArrayBuffer>;
@@ -21,7 +21,7 @@ export function toBytes(body: string | Uint8Array): Uint8Array<ArrayBuffer> {
 }
 
 /** Builds a 200 JSON response, with `version` as its ETag if given. */
-export function okResponse(content: object, version = ''): MemoryResponse {
+export function okResponse(content: object, version = ''): FakeHttpResponse {
   const headers: Record<string, string> = version === '' ? {} : { etag: `"${version}"` };
   return { status: 200, headers, body: toBytes(JSON.stringify(content)) };
 }
@@ -44,13 +44,13 @@ const statusByCode = {
 export type ErrorCode = keyof typeof statusByCode;
 
 /** Builds an error response, with `version` as its ETag if given. */
-export function problemResponse(code: ErrorCode, detail: string, version = ''): MemoryResponse {
+export function problemResponse(code: ErrorCode, detail: string, version = ''): FakeHttpResponse {
   const status = statusByCode[code];
   return { ...okResponse({ code, detail, status, applied: 'nothing' }, version), status };
 }
 
 /** Returns the error response for an invalid key, or undefined if the key is valid. */
-export function validateKey(key: string): MemoryResponse | undefined {
+export function validateKey(key: string): FakeHttpResponse | undefined {
   const bytes = new TextEncoder().encode(key).length;
   if (bytes > 0 && bytes <= maxKeyBytes && !key.includes('\0')) return undefined;
   return problemResponse('malformed-key', `A key must be 1 to ${maxKeyBytes} bytes, without NUL.`);
@@ -58,9 +58,9 @@ export function validateKey(key: string): MemoryResponse | undefined {
 
 /** Returns the result of an increment, or an error response. */
 export function computeIncrement(
-  row: MemoryRow | undefined,
+  row: FakeStoreRow | undefined,
   { by, min, max }: IncrementArguments,
-): number | MemoryResponse {
+): number | FakeHttpResponse {
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
   const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
   if (!Number.isSafeInteger(number)) {
@@ -72,12 +72,12 @@ export function computeIncrement(
   return number;
 }
 
-export function valueResponse({ value, contentType, version }: MemoryRow): MemoryResponse {
+export function valueResponse({ value, contentType, version }: FakeStoreRow): FakeHttpResponse {
   return { status: 200, headers: { etag: `"${version}"`, 'content-type': contentType }, body: value };
 }
 
 /** Returns the JSON fields of a row, except its key. */
-export function rowFields({ value, contentType, version }: MemoryRow): object {
+export function rowToJsonFields({ value, contentType, version }: FakeStoreRow): object {
   const type = contentType === '' ? {} : { contentType };
   try {
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);

@@ -12,17 +12,17 @@ import {
   computeIncrement,
   problemResponse,
   valueResponse,
-  type MemoryResponse,
+  type FakeHttpResponse,
 } from './in-memory-responses.js';
 import { enqueueJob, releaseJob } from './in-memory-queue.js';
-import { MemoryTable } from './in-memory-table.js';
+import { FakeStoreTable } from './in-memory-table.js';
 import {
-  canOwnDependents,
+  canOwnDependentKeys,
   expiryAfterWrite,
   validateExpiry,
   extendTtl,
-  unmetCondition,
-  type MemoryWrite,
+  findFailedPrecondition,
+  type FakeStoreWrite,
 } from './in-memory-write.js';
 
 const maxValueBytes = 2 ** 20;
@@ -33,9 +33,9 @@ const maxResponses = 10_000;
  * clients or to inject network failures.
  */
 export class MemoryStore {
-  private readonly table = new MemoryTable();
+  private readonly table = new FakeStoreTable();
   /** Idempotency records: responses by idempotency key. */
-  private readonly responses = new Map<string, MemoryResponse>();
+  private readonly responses = new Map<string, FakeHttpResponse>();
 
   /**
    * A `fetch` replacement that serves requests from memory. Wrap it in a function that sometimes fails to
@@ -58,13 +58,13 @@ export class MemoryStore {
     };
   };
 
-  private handleRequest(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+  private handleRequest(url: URL, init: FetchInit): FakeHttpResponse | Promise<FakeHttpResponse> {
     if (init.method === 'GET') return this.route(url, init);
     const name = init.headers['Idempotency-Key'] ?? '';
     const earlier = this.responses.get(name);
     if (earlier !== undefined) return earlier;
     const response = this.route(url, init);
-    const record = (done: MemoryResponse) => {
+    const record = (done: FakeHttpResponse) => {
       // A claim that found no job has applied nothing.
       const isEmptyClaim = response instanceof Promise && done.status === 204;
       if (done.status < 300 && !isEmptyClaim) this.recordResponse(name, done);
@@ -73,7 +73,7 @@ export class MemoryStore {
     return response instanceof Promise ? response.then(record) : record(response);
   }
 
-  private route(url: URL, init: FetchInit): MemoryResponse | Promise<MemoryResponse> {
+  private route(url: URL, init: FetchInit): FakeHttpResponse | Promise<FakeHttpResponse> {
     const path = multiKeyHandlers[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
     if (url.pathname !== '/v1/kv') return problemResponse('unknown-path', 'Path not found.');
@@ -85,7 +85,7 @@ export class MemoryStore {
     return init.method === 'GET' ? this.read(key, url.searchParams) : this.write(key, url.searchParams, init);
   }
 
-  private read(key: string, parameters: URLSearchParams): MemoryResponse {
+  private read(key: string, parameters: URLSearchParams): FakeHttpResponse {
     const row = this.table.get(key);
     if (row === undefined) return problemResponse('key-not-found', 'Key not found.');
     const response = valueResponse(row);
@@ -94,13 +94,13 @@ export class MemoryStore {
     return { ...response, headers: { ...response.headers, 'kvorum-expires-in': seconds } };
   }
 
-  private write(key: string, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+  private write(key: string, parameters: URLSearchParams, init: FetchInit): FakeHttpResponse {
     const { method, headers, body = '' } = init;
     const row = this.table.get(key);
     const write = parseWrite(key, parameters, init);
     const problem = validateExpiry(write, 'malformed-query');
     if (problem !== undefined) return problem;
-    const unmet = unmetCondition(write, row);
+    const unmet = findFailedPrecondition(write, row);
     if (unmet !== undefined) return problemResponse('precondition-failed', unmet, row?.version);
     if (method === 'POST') return this.post(write, parameters, init);
     if (method === 'DELETE' && row === undefined) return problemResponse('key-not-found', 'Key not found.');
@@ -113,7 +113,7 @@ export class MemoryStore {
       this.table.delete(key, version);
       return { status: 204, headers: { 'kvorum-version': version } };
     }
-    if (write.owner !== undefined && !canOwnDependents(this.table.get(write.owner))) {
+    if (write.owner !== undefined && !canOwnDependentKeys(this.table.get(write.owner))) {
       return problemResponse('precondition-failed', 'The owner key does not exist.');
     }
     const contentType = headers['Content-Type'] ?? '';
@@ -122,7 +122,7 @@ export class MemoryStore {
   }
 
   /** Performs a POST: an enqueue, a release, a renewal or an increment. */
-  private post(write: MemoryWrite, parameters: URLSearchParams, init: FetchInit): MemoryResponse {
+  private post(write: FakeStoreWrite, parameters: URLSearchParams, init: FetchInit): FakeHttpResponse {
     const { key } = write;
     const row = this.table.get(key);
     if (parameters.has('enqueue')) return enqueueJob(this.table, key, parameters, init);
@@ -146,7 +146,7 @@ export class MemoryStore {
     return okResponse({ key, value: number, version }, version);
   }
 
-  private recordResponse(name: string, response: MemoryResponse): void {
+  private recordResponse(name: string, response: FakeHttpResponse): void {
     if (name !== '') this.responses.set(name, response);
     const [oldest = ''] = this.responses.keys();
     if (this.responses.size > maxResponses) this.responses.delete(oldest);
@@ -154,7 +154,7 @@ export class MemoryStore {
 }
 
 /** Returns a single-key request in the form of a batch operation. */
-function parseWrite(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): MemoryWrite {
+function parseWrite(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): FakeStoreWrite {
   const ttl = parameters.get('renew') ?? parameters.get('ttl') ?? undefined;
   return {
     op: ['renew', 'increment'].find((name) => parameters.has(name)) ?? method.toLowerCase(),

@@ -1,7 +1,7 @@
 /** Storage of the in-memory store: rows, their expiry, and a change log for watches and history. */
 import { deadLetterSegment } from '../operations/queue-keys.js';
 
-export interface MemoryRow {
+export interface FakeStoreRow {
   value: Uint8Array<ArrayBuffer>;
   contentType: string;
   version: string;
@@ -17,19 +17,19 @@ export interface MemoryRow {
   owner?: string | undefined;
 }
 
-export interface MemoryChange {
+export interface FakeStoreChange {
   key: string;
   version: string;
   /** The row after the change, or undefined for a deletion. */
-  row?: MemoryRow;
+  row?: FakeStoreRow;
   expired?: true;
 }
 
 const maxChanges = 10_000;
 
-export class MemoryTable {
-  private readonly rows = new Map<string, MemoryRow>();
-  private readonly changes: MemoryChange[] = [];
+export class FakeStoreTable {
+  private readonly rows = new Map<string, FakeStoreRow>();
+  private readonly changes: FakeStoreChange[] = [];
   /** Number of changes dropped from the start of the log. */
   private droppedChanges = 0;
   private writes = 0;
@@ -40,12 +40,12 @@ export class MemoryTable {
     return `1-${(this.writes += 1)}`;
   }
 
-  get(key: string): MemoryRow | undefined {
+  get(key: string): FakeStoreRow | undefined {
     this.expire();
     return this.rows.get(key);
   }
 
-  put(key: string, row: MemoryRow): void {
+  put(key: string, row: FakeStoreRow): void {
     this.rows.set(key, row);
     this.recordChange({ key, row, version: row.version });
   }
@@ -56,7 +56,7 @@ export class MemoryTable {
   }
 
   /** Moves a job's value and expiry time to another key. */
-  move(from: string, to: string, { value, contentType, expiresAtMs }: MemoryRow, version: string): void {
+  move(from: string, to: string, { value, contentType, expiresAtMs }: FakeStoreRow, version: string): void {
     this.delete(from, version);
     this.put(to, { value, contentType, expiresAtMs, version });
   }
@@ -65,7 +65,7 @@ export class MemoryTable {
    * Ends the claim or delay of a job. After its last attempt, the job moves to the dead-letter queue.
    * Otherwise it can be claimed again after `delaySeconds`. Returns its key and version afterwards.
    */
-  endClaim(key: string, row: MemoryRow, delaySeconds: number): { key: string; version: string } {
+  endClaim(key: string, row: FakeStoreRow, delaySeconds: number): { key: string; version: string } {
     const { queue = '', maxAttempts = 0, maxRetryAfter = 0 } = row.delivery ?? {};
     const version = this.nextVersion();
     const isExhausted = maxAttempts > 0 && (row.attempts ?? 0) >= maxAttempts;
@@ -105,13 +105,13 @@ export class MemoryTable {
   }
 
   /** Returns the changes from `position` on, or undefined if some have been dropped. */
-  since(position: number): MemoryChange[] | undefined {
+  since(position: number): FakeStoreChange[] | undefined {
     this.expire();
     return position < this.droppedChanges ? undefined : this.changes.slice(position - this.droppedChanges);
   }
 
   /** Returns the retained changes of a key, latest first. */
-  changesOf(key: string): MemoryChange[] {
+  changesOf(key: string): FakeStoreChange[] {
     this.expire();
     return this.changes.filter((change) => change.key === key).reverse();
   }
@@ -150,7 +150,7 @@ export class MemoryTable {
     }
   }
 
-  private recordChange(change: MemoryChange): void {
+  private recordChange(change: FakeStoreChange): void {
     this.changes.push(change);
     if (this.changes.length > maxChanges) {
       this.changes.shift();

@@ -1,9 +1,9 @@
 /** The conditions, expiry options and renewals of the in-memory store, shared by all of its write paths. */
-import { problemResponse, type MemoryResponse, type ErrorCode } from './in-memory-responses.js';
-import type { MemoryRow } from './in-memory-table.js';
+import { problemResponse, type FakeHttpResponse, type ErrorCode } from './in-memory-responses.js';
+import type { FakeStoreRow } from './in-memory-table.js';
 
 /** A write, in the form of a batch operation. */
-export interface MemoryWrite {
+export interface FakeStoreWrite {
   op: string;
   key: string;
   /** The version that the key must have, or `*` if it only has to exist. */
@@ -13,7 +13,7 @@ export interface MemoryWrite {
   owner?: string | undefined;
 }
 
-type Expiry = Pick<MemoryRow, 'expiresAtMs' | 'owner'>;
+type Expiry = Pick<FakeStoreRow, 'expiresAtMs' | 'owner'>;
 
 const maxTtlSeconds = 315_360_000;
 const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
@@ -23,7 +23,7 @@ const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
  *
  * @param code - The error code, which depends on whether the options are in the query or in the body.
  */
-export function validateExpiry(write: MemoryWrite, code: ErrorCode): MemoryResponse | undefined {
+export function validateExpiry(write: FakeStoreWrite, code: ErrorCode): FakeHttpResponse | undefined {
   const { op, key, ttl, owner, ifAbsent } = write;
   if (ttl !== undefined && owner !== undefined)
     return problemResponse(code, 'ttl and owner exclude each other.');
@@ -40,9 +40,9 @@ export function validateExpiry(write: MemoryWrite, code: ErrorCode): MemoryRespo
 }
 
 /** Returns why a write fails its preconditions, or undefined if it meets them. */
-export function unmetCondition(
-  { op, ifMatch, ifAbsent, ttl }: MemoryWrite,
-  row: MemoryRow | undefined,
+export function findFailedPrecondition(
+  { op, ifMatch, ifAbsent, ttl }: FakeStoreWrite,
+  row: FakeStoreRow | undefined,
 ): string | undefined {
   const matches =
     ifMatch === undefined || (row !== undefined && (ifMatch === '*' || ifMatch === row.version));
@@ -53,12 +53,12 @@ export function unmetCondition(
 }
 
 /** Returns whether a key can own dependent keys. */
-export function canOwnDependents(owner: Expiry | undefined): boolean {
+export function canOwnDependentKeys(owner: Expiry | undefined): boolean {
   return owner !== undefined && owner.owner === undefined;
 }
 
 /** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
-export function expiryAfterWrite({ op, ttl, owner }: MemoryWrite, row: MemoryRow | undefined): Expiry {
+export function expiryAfterWrite({ op, ttl, owner }: FakeStoreWrite, row: FakeStoreRow | undefined): Expiry {
   if (row !== undefined && (ttl === 'keep' || op === 'increment'))
     return { expiresAtMs: row.expiresAtMs, owner: row.owner };
   return { expiresAtMs: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
@@ -66,7 +66,7 @@ export function expiryAfterWrite({ op, ttl, owner }: MemoryWrite, row: MemoryRow
 
 /** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
 export function extendTtl(
-  row: MemoryRow,
+  row: FakeStoreRow,
   seconds: number,
 ): { expiresIn: number } | { claimExpiresIn: number } {
   const now = performance.now();

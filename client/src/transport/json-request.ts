@@ -2,10 +2,10 @@
 import { encodeBase64, decodeBase64 } from './base64.js';
 import type { Collection, WriteOptions } from '../collection.js';
 import { InvalidRequestError, invalidRequestError } from '../errors.js';
-import { upgradeResponse } from '../operations/legacy-names.js';
+import { renameLegacyResponseFields } from '../operations/legacy-names.js';
 import type { ParsedResponse } from './response.js';
 import { validateWriteOptions, type HttpCollection } from '../http-collection.js';
-import type { Call, CallOptions } from './transport.js';
+import type { TransportCall, CallOptions } from './transport.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
 export interface JsonRow {
@@ -16,7 +16,7 @@ export interface JsonRow {
   version?: string;
 }
 
-export interface JsonRequest extends Omit<Call, 'body' | 'headers' | 'read'> {
+export interface JsonRequest extends Omit<TransportCall, 'body' | 'headers' | 'read'> {
   /** Request body, sent as JSON. */
   content?: object;
   /** Request body in NDJSON, sent instead of `content`. */
@@ -33,7 +33,7 @@ interface FailedResult {
 }
 
 /** Returns the implementation behind a collection. Throws if it was not created by `connect`. */
-export function unwrapCollection<Value>(collection: Collection<Value>): HttpCollection<Value> {
+export function asHttpCollection<Value>(collection: Collection<Value>): HttpCollection<Value> {
   if ('transport' in collection) return collection as HttpCollection<Value>;
   throw invalidRequestError('Expected a collection created by connect()');
 }
@@ -74,7 +74,7 @@ export async function requestJson<Answer>(
   const body = lines ?? (content && JSON.stringify(content));
   const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type } };
   await transport.send({ ...call, ...sent, read });
-  upgradeResponse(parsed);
+  renameLegacyResponseFields(parsed);
   return parsed as Answer;
 }
 
@@ -91,7 +91,7 @@ export function getJson<Answer>(
 }
 
 /** Yields the elements of the list `field` of a paginated GET response. Pages are fetched on demand. */
-export async function* getRows<Item>(
+export async function* fetchPaginatedRows<Item>(
   store: HttpCollection<unknown>,
   path: string,
   query: Query,
@@ -152,16 +152,16 @@ export async function encodeRowValue<Value>(
 
 /** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
 export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<JsonRow>): Promise<Value> {
-  return store.decodeValue(rowBytes(row), row.key?.slice(store.prefix.length));
+  return store.decodeValue(rowValueBytes(row), row.key?.slice(store.prefix.length));
 }
 
 /** Returns the stored bytes of a row. */
-export function rowBytes({ value, valueBase64 = '' }: Partial<JsonRow>): Uint8Array {
+export function rowValueBytes({ value, valueBase64 = '' }: Partial<JsonRow>): Uint8Array {
   return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
 }
 
 /** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
-export function writeOptionFields(store: HttpCollection<unknown>, options: WriteOptions): WriteOptions {
+export function writeOptionsToJson(store: HttpCollection<unknown>, options: WriteOptions): WriteOptions {
   const { ifAbsent, ifMatch, ttl, owner } = options;
   validateWriteOptions(options);
   return {

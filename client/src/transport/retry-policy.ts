@@ -46,7 +46,7 @@ export interface CallState {
   uncertain: boolean;
 }
 
-export interface RetryInput {
+export interface RetryDecisionInput {
   /** Time until the call's deadline. */
   remainingMs: number;
   /** Remaining retry budget; see `retry-budget.ts`. */
@@ -82,7 +82,7 @@ export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallSta
 }
 
 /** Decides the next step. `call` must already include the attempt; see {@link recordAttempt}. */
-export function decideRetry(call: CallState, outcome: AttemptOutcome, input: RetryInput): RetryDecision {
+export function decideRetry(call: CallState, outcome: AttemptOutcome, input: RetryDecisionInput): RetryDecision {
   if (outcome.type === 'answer') {
     const { status, code } = outcome;
     if (code === 'done') return { type: 'return' };
@@ -101,7 +101,7 @@ export function decideRetry(call: CallState, outcome: AttemptOutcome, input: Ret
  * because they cannot amplify an overload. One is the retry of a request that was never sent. The other is
  * the first retry after a worker failure, which all calls pending on that worker need at the same time.
  */
-function retry(call: CallState, outcome: AttemptOutcome, input: RetryInput): RetryDecision | undefined {
+function retry(call: CallState, outcome: AttemptOutcome, input: RetryDecisionInput): RetryDecision | undefined {
   const hasResponse = outcome.type === 'answer';
   const isFinal = hasResponse
     ? !transientStatuses.has(outcome.status)
@@ -123,7 +123,7 @@ function retry(call: CallState, outcome: AttemptOutcome, input: RetryInput): Ret
 }
 
 /** Picks the initial endpoint index from a random `random` in [0, 1), to spread clients across workers. */
-export function firstEndpoint(count: number, random: number): number {
+export function initialEndpointIndex(count: number, random: number): number {
   return Math.floor(random * count) % count;
 }
 
@@ -131,6 +131,6 @@ export function firstEndpoint(count: number, random: number): number {
  * Returns the index of the endpoint to use after the endpoint `failed` has failed. The index advances only if
  * `failed` is still the current endpoint, so concurrent failures advance it once.
  */
-export function nextEndpoint(current: number, failed: number, count: number): number {
+export function failoverEndpointIndex(current: number, failed: number, count: number): number {
   return current === failed ? (failed + 1) % count : current;
 }

@@ -11,11 +11,11 @@ interface TrackedVersion {
    * key was absent or a write to it failed.
    */
   version: string;
-  /** The value of `SessionVersions.clock` when this version was recorded. */
+  /** The value of `SessionVersionTracker.clock` when this version was recorded. */
   recordedAt: number;
 }
 
-export class SessionVersions {
+export class SessionVersionTracker {
   private readonly keys = new Map<string, TrackedVersion>();
   private evicted: TrackedVersion | undefined;
   /**

@@ -8,8 +8,8 @@ import type { Fetch, FetchInit } from './fetch.js';
 import {
   recordAttempt,
   decideRetry,
-  firstEndpoint,
-  nextEndpoint,
+  initialEndpointIndex,
+  failoverEndpointIndex,
   type CallState,
   type FailedAttempt,
 } from './retry-policy.js';
@@ -29,7 +29,7 @@ export interface CallOptions {
   timeoutMs?: number | undefined;
 }
 
-export interface Call extends CallOptions {
+export interface TransportCall extends CallOptions {
   method: 'GET' | 'PUT' | 'DELETE' | 'POST';
   /** Marks a POST request as read-only. */
   isRead?: boolean;
@@ -100,7 +100,7 @@ export class Transport {
 
   constructor(readonly options: TransportOptions) {
     this.tokens = new TokenSource(options.token);
-    this.endpoint = firstEndpoint(options.endpoints.length, Math.random());
+    this.endpoint = initialEndpointIndex(options.endpoints.length, Math.random());
   }
 
   /**
@@ -116,10 +116,10 @@ export class Transport {
   }
 
   /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
-  async send(call: Call): Promise<ParsedResponse> {
+  async send(call: TransportCall): Promise<ParsedResponse> {
     const { endpoints, timeoutMs } = this.options;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
-    let remainingMs = createCountdown(call.timeoutMs ?? timeoutMs, isWrite);
+    let remainingMs = createTimeoutCountdown(call.timeoutMs ?? timeoutMs, isWrite);
     if (isWrite && this.startingWatches.size > 0)
       await withTimeout(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
     const headers = { ...call.headers };
@@ -139,7 +139,7 @@ export class Transport {
       state = recordAttempt(state, outcome);
       if (call.retry !== undefined && state.attempts === 1) {
         Object.assign(request, call.retry, { waitMs: 0 });
-        remainingMs = createCountdown(call.retry.timeoutMs, false);
+        remainingMs = createTimeoutCountdown(call.retry.timeoutMs, false);
       }
       const decide = () =>
         decideRetry(state, outcome, {
@@ -163,14 +163,14 @@ export class Transport {
       }
       this.budget.spend(next.cost);
       spent += next.cost;
-      if (next.switchEndpoint) this.endpoint = nextEndpoint(this.endpoint, at, endpoints.length);
+      if (next.switchEndpoint) this.endpoint = failoverEndpointIndex(this.endpoint, at, endpoints.length);
       if (next.pauseMs > 0) await sleep(next.pauseMs, call.signal);
     }
   }
 
   private async attempt(
     url: string,
-    call: Call,
+    call: TransportCall,
     pendingToken: Promise<string | FailedAttempt>,
     remainingMs: () => number,
   ): Promise<ParsedResponse | FailedAttempt> {
@@ -199,7 +199,7 @@ export class Transport {
   /** Sends one request and returns the complete response, or the kind of failure. */
   private async exchange(
     url: string,
-    call: Call,
+    call: TransportCall,
     headersTimeoutMs: number,
     signal: AbortSignal,
   ): Promise<ParsedResponse | FailedAttempt> {
@@ -251,7 +251,7 @@ export class Transport {
  * because the monotonic clock can stop during suspend, and a retry after the idempotency record has expired
  * would be applied twice.
  */
-export function createCountdown(limitMs: number, isWrite: boolean): () => number {
+export function createTimeoutCountdown(limitMs: number, isWrite: boolean): () => number {
   // NaN, for example from a missing setting, would disable the limit.
   if (typeof limitMs !== 'number' || !(limitMs >= 0))
     throw invalidRequestError('timeoutMs must be a non-negative number', 'malformed-timeout');

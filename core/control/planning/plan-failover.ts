@@ -3,7 +3,7 @@
  * serving.
  */
 import {
-  commitQuorum,
+  commitQuorumSize,
   isDataLossConfirmed,
   type PartitionRecord,
   type WorkerId,
@@ -154,7 +154,7 @@ function shouldWaitForPrimary(view: PlannerInput, record: PartitionRecord): bool
   const worker = view.workers.get(record.primary.id);
   if (worker?.lostBy !== 'silence' || worker.liveness !== 'dead') return false;
   if (record.attempt > record.epoch) return false;
-  const quorum = commitQuorum(record.voters.length);
+  const quorum = commitQuorumSize(record.voters.length);
   const { connected, disconnected } = countPrimaryReachability(view, record);
   if (view.now < worker.graceUntil) return record.voters.length - disconnected >= quorum;
   return view.now - (worker.deadAt ?? -Infinity) < primaryWaitMs && 1 + connected >= quorum;

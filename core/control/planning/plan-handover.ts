@@ -5,7 +5,7 @@
  */
 import type { ReplicaReport } from '../../protocol/messages/control-message.js';
 import {
-  commitQuorum,
+  commitQuorumSize,
   type ReplicaIdentity,
   type PartitionRecord,
   type WorkerId,
@@ -14,7 +14,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import {
   isReplicaCorrupt,
   isPartitionHealthy,
-  isCaughtUp,
+  isFollowerCaughtUp,
   liveVoters,
   rankLeaderCandidates,
   countPrimariesPerWorker,
@@ -23,7 +23,7 @@ import {
   type PlannerInput,
 } from './planner-input.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { isEligibleForRole } from '../workers/worker-directory.js';
+import { canAcceptReplicaRole } from '../workers/worker-directory.js';
 
 /**
  * Maximum number of concurrent primary handovers. Each handover pauses the writes of its partition, so the
@@ -110,7 +110,7 @@ function isNewlyFull(view: PlannerInput, id: WorkerId): boolean {
 
 function hasQuorumWithSpace(view: PlannerInput, record: PartitionRecord): boolean {
   const withSpace = liveVoters(view, record).filter(({ id }) => view.workers.get(id)?.diskFull === false);
-  return withSpace.length >= commitQuorum(record.voters.length);
+  return withSpace.length >= commitQuorumSize(record.voters.length);
 }
 
 function bestTarget(
@@ -124,9 +124,9 @@ function bestTarget(
   const caughtUp = liveVoters(view, record).filter(
     (voter) =>
       voter.id !== record.primary.id &&
-      isEligibleForRole(view.workers.get(voter.id)) &&
+      canAcceptReplicaRole(view.workers.get(voter.id)) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
-      isCaughtUp(report, voter),
+      isFollowerCaughtUp(report, voter),
   );
   const staying = caughtUp.filter((voter) => desired.includes(voter.id));
   const candidates = staying.length > 0 ? staying : caughtUp;
@@ -145,7 +145,7 @@ function balanceTarget(
   if (record.voters.some(({ id }) => isNewlyFull(view, id))) return null;
   if (!hasQuorumWithSpace(view, record)) return null;
   const target = record.voters.find((voter) => voter.id === desired.primary);
-  return target !== undefined && isEligibleForRole(view.workers.get(target.id)) ? target : null;
+  return target !== undefined && canAcceptReplicaRole(view.workers.get(target.id)) ? target : null;
 }
 
 function moveTask(

@@ -4,9 +4,9 @@
  * per partition is replaced at a time, and only a few partitions concurrently.
  */
 import {
-  fenceQuorum,
-  hasIdentity,
-  sameIdentity,
+  fenceQuorumSize,
+  includesReplica,
+  isSameReplicaIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
 } from '../../ring/ring-record.js';
@@ -14,7 +14,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import {
   hasQuorum,
   isPartitionHealthy,
-  isCaughtUp,
+  isFollowerCaughtUp,
   liveVoters,
   servingPrimaryReport,
   shouldPauseWrites,
@@ -127,7 +127,7 @@ export function planEmergencyReplacement(
   partition: number,
   record: PartitionRecord,
 ): ReconfigurationTask['replacement'] {
-  if (liveVoters(view, record).length < fenceQuorum(record.voters.length)) return null;
+  if (liveVoters(view, record).length < fenceQuorumSize(record.voters.length)) return null;
   const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
   // There is a surplus voter, so the others form a majority without the lost one.
   const isSurplus = record.voters.length > view.record.replicationFactor;
@@ -171,7 +171,7 @@ function joiningWorker(
     if (worker === undefined || worker.storeId === '' || !isLocalStoreVerified(worker)) continue;
     if (!isWorkerStable(worker) || worker.retirement !== '') continue;
     const joining = { id, storeId: worker.storeId };
-    if (!hasIdentity(record.voters, joining)) return joining;
+    if (!includesReplica(record.voters, joining)) return joining;
   }
   return null;
 }
@@ -192,7 +192,7 @@ function planLearners(
       plan.changes.push({ partition, learner, action: 'drop', reason: dropReason });
       return;
     }
-    if (report === null || !isCaughtUp(report, learner)) continue;
+    if (report === null || !isFollowerCaughtUp(report, learner)) continue;
     const need = { ...selectReplacedVoter(view, partition, record, learner), lost: false, joining: learner };
     plan.tasks.push(replacementTask(view, partition, record, need));
     return;
@@ -222,7 +222,7 @@ function learnerDropReason(
   learner: ReplicaIdentity,
 ): string {
   const worker = view.workers.get(learner.id);
-  if (hasIdentity(record.voters, learner)) return 'it is already a voter';
+  if (includesReplica(record.voters, learner)) return 'it is already a voter';
   if (worker === undefined) return 'the worker is unknown';
   if (worker.storeId !== '' && worker.storeId !== learner.storeId) return 'it has a different local store';
   if (worker.retirement !== '') return 'its local store is being replaced';
@@ -268,12 +268,12 @@ function mayGrow(view: PlannerInput, record: PartitionRecord): boolean {
  * Returns whether a planned change of voters may start. The change must not remove the primary, or raise the
  * number of voters above the limit.
  */
-export function canStartReplacement(view: PlannerInput, task: ReconfigurationTask): boolean {
+export function canStartVoterReplacement(view: PlannerInput, task: ReconfigurationTask): boolean {
   const record = view.record.partitions[task.partition];
   const replacement = task.replacement;
   if (record === undefined || replacement === null) return true;
   const { leaving, joining } = replacement;
-  const leaves = leaving !== null && sameIdentity(leaving, record.primary);
+  const leaves = leaving !== null && isSameReplicaIdentity(leaving, record.primary);
   if (leaves && isRuleEnabled('leader-stays-voter')) return false;
   if (joining === null) return leaving !== null;
   return leaving !== null || mayGrow(view, record);

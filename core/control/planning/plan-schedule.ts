@@ -6,7 +6,7 @@
 /** Interval between planning passes while the cluster is stable, in heartbeats. */
 const quietHeartbeats = 4;
 
-export class PlanSchedule {
+export class PlanningScheduler {
   isUrgent = true;
   private isWanted = false;
   private plannedAt = -Infinity;

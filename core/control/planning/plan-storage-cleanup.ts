@@ -5,10 +5,10 @@
  */
 import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
 import {
-  fenceQuorum,
-  hasIdentity,
+  fenceQuorumSize,
+  includesReplica,
   isDataLossConfirmed,
-  sameIdentity,
+  isSameReplicaIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
   type WorkerId,
@@ -64,7 +64,7 @@ function planReplicaRemoval(view: PlannerInput, worker: WorkerRecord): CleanupRe
     const { partition, promisedEpoch, syncedEpoch, lastSeq, corrupt } = replica;
     const record = view.record.partitions[partition];
     if (record === undefined || (syncedEpoch === 0 && lastSeq === 0 && !corrupt)) return [];
-    const isListed = hasIdentity(record.voters, worker) || hasIdentity(record.learners, worker);
+    const isListed = includesReplica(record.voters, worker) || includesReplica(record.learners, worker);
     const hasEnded = record.attempt === record.epoch && promisedEpoch <= record.epoch;
     if (isListed || !hasEnded || !hasSyncedQuorumWithout(view, partition, record, worker)) return [];
     return [{ partition, epoch: record.epoch }];
@@ -125,10 +125,10 @@ function hasSyncedQuorumWithout(
     const worker = view.workers.get(voter.id);
     // Require compared voters, which would reveal a stale ring that omits voters added since.
     const isCounted = isWorkerUp(worker, voter) && worker?.complete === true && worker.compared;
-    if (sameIdentity(voter, without) || !isCounted) return false;
+    if (isSameReplicaIdentity(voter, without) || !isCounted) return false;
     // A corrupt replica does not count.
     const replica = worker.replicas.get(partition);
     return (replica?.syncedEpoch ?? 0) >= epoch && replica?.corrupt !== true;
   });
-  return synced.length >= fenceQuorum(voters.length);
+  return synced.length >= fenceQuorumSize(voters.length);
 }

@@ -6,14 +6,14 @@ import type { ReplicaReport } from '../../protocol/messages/control-message.js';
 import type { Limits } from '../../limits.js';
 import type { PartitionPlacement } from '../../ring/placement.js';
 import {
-  commitQuorum,
-  sameIdentity,
+  commitQuorumSize,
+  isSameReplicaIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
   type RingRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
-import { isEligibleForRole, isWorkerUp, type WorkerDirectory } from '../workers/worker-directory.js';
+import { canAcceptReplicaRole, isWorkerUp, type WorkerDirectory } from '../workers/worker-directory.js';
 
 export interface PlannerInput {
   now: number;
@@ -77,7 +77,7 @@ export function liveVoters(view: PlannerInput, record: PartitionRecord): Replica
  * Returns whether a majority of the partition's voters is up, which is required to reconfigure the partition.
  */
 export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean {
-  return liveVoters(view, record).length >= commitQuorum(record.voters.length);
+  return liveVoters(view, record).length >= commitQuorumSize(record.voters.length);
 }
 
 /** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
@@ -93,8 +93,8 @@ export function servingPrimaryReport(
   return report?.serving === true && report.syncedEpoch === record.epoch ? report : null;
 }
 
-export function isCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): boolean {
-  return report.followers.some((follower) => sameIdentity(follower, identity) && follower.caughtUp);
+export function isFollowerCaughtUp(report: ReplicaReport, identity: ReplicaIdentity): boolean {
+  return report.followers.some((follower) => isSameReplicaIdentity(follower, identity) && follower.caughtUp);
 }
 
 /**
@@ -114,7 +114,7 @@ export function isPartitionHealthy(view: PlannerInput, partition: number): boole
     (voter) =>
       isWorkerUp(view.workers.get(voter.id), voter) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
-      (voter.id === record.primary.id || isCaughtUp(report, voter)),
+      (voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );
 }
 
@@ -130,7 +130,7 @@ export function rankLeaderCandidates(
 ): WorkerId[] {
   const desired = view.desired?.[partition]?.primary;
   const isGood = (id: WorkerId) =>
-    isEligibleForRole(view.workers.get(id)) && !isReplicaCorrupt(view, partition, id);
+    canAcceptReplicaRole(view.workers.get(id)) && !isReplicaCorrupt(view, partition, id);
   const cost = (id: WorkerId) =>
     (isGood(id) ? 0 : 1_000_000) + (id === desired ? -0.5 : 0) + (loads.get(id) ?? 0);
   return voters.map((voter) => voter.id).sort((a, b) => cost(a) - cost(b) || (a < b ? -1 : 1));

@@ -10,7 +10,7 @@ import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
 import { planStorageCleanup } from './plan-storage-cleanup.js';
 import { planHandovers } from './plan-handover.js';
-import { canStartReplacement, planReplacements } from './plan-replacement.js';
+import { canStartVoterReplacement, planReplacements } from './plan-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 
 const replacementsMax = 8;
@@ -74,7 +74,7 @@ export class Planner {
     for (const change of replacements.changes) edits.changeLearner(record, change);
     if (reconfigurations.canBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
     if (reconfigurations.canBegin('replace')) {
-      const startable = replacements.tasks.filter((task) => canStartReplacement(view, task));
+      const startable = replacements.tasks.filter((task) => canStartVoterReplacement(view, task));
       this.start(startable.slice(0, replacementsMax), record, now);
     }
   }

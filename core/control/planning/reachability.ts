@@ -2,7 +2,7 @@
  * Detects a primary that can reach the controller but not its followers. Its heartbeats arrive, so it counts
  * as alive, but it cannot commit. If the followers can reach each other, one of them should lead.
  */
-import { commitQuorum, type PartitionRecord, type WorkerId } from '../../ring/ring-record.js';
+import { commitQuorumSize, type PartitionRecord, type WorkerId } from '../../ring/ring-record.js';
 import { liveVoters, type PlannerInput } from './planner-input.js';
 import { isWorkerUp } from '../workers/worker-directory.js';
 
@@ -24,7 +24,7 @@ export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord
   const reached = liveVoters(view, record).filter(
     ({ id }) => id !== primary && areConnected(view, primary, id),
   );
-  return 1 + reached.length >= commitQuorum(record.voters.length);
+  return 1 + reached.length >= commitQuorumSize(record.voters.length);
 }
 
 /**
@@ -33,7 +33,7 @@ export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord
 export function isPrimaryPartitioned(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || primaryReachesQuorum(view, record)) return false;
-  const quorum = commitQuorum(record.voters.length);
+  const quorum = commitQuorumSize(record.voters.length);
   const others = liveVoters(view, record).flatMap(({ id }) => (id === record.primary.id ? [] : [id]));
   return others.some(
     (leader) => 1 + others.filter((id) => id !== leader && areConnected(view, leader, id)).length >= quorum,

@@ -9,8 +9,8 @@
 import type { ReplicaReport } from '../../protocol/messages/control-message.js';
 import { hashKey } from '../../ring/hash.js';
 import {
-  fenceQuorum,
-  hasIdentity,
+  fenceQuorumSize,
+  includesReplica,
   isDataLossConfirmed,
   hostsAnyReplica,
   type ReplicaIdentity,
@@ -20,12 +20,12 @@ import {
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
-  isEligibleForRole,
+  canAcceptReplicaRole,
   isWorkerUp,
   type WorkerDirectory,
   type WorkerRecord,
 } from '../workers/worker-directory.js';
-import { sameConfiguration } from '../reconfiguration/partition-reconfiguration.js';
+import { isSamePartitionConfig } from '../reconfiguration/partition-reconfiguration.js';
 import { voterLossReason } from './plan-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 
@@ -74,7 +74,7 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
     else if (worker.distrustReason !== '') stale.add(voter.id);
   }
   return {
-    code: dataLossToken(view.workers, partitions),
+    code: dataLossConfirmationToken(view.workers, partitions),
     partitions,
     unreachable: [...unreachable].sort(),
     replaced: [...replaced].sort(),
@@ -112,7 +112,7 @@ function isLost(view: PlannerInput, partition: number): boolean {
   if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
   const trusted = answering.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
   const { length } = record.voters;
-  const needed = isDataLossConfirmed(record) ? length : fenceQuorum(length);
+  const needed = isDataLossConfirmed(record) ? length : fenceQuorumSize(length);
   return trusted.length < needed || view.hasLostData(partition);
 }
 
@@ -190,7 +190,7 @@ function listSurvivors(
  */
 function listNonVoters(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
   const trusted = view.workers.all().filter(({ distrustReason }) => distrustReason === '');
-  return trusted.filter((worker) => hostsAnyReplica(view.record, worker) && !hasIdentity(voters, worker));
+  return trusted.filter((worker) => hostsAnyReplica(view.record, worker) && !includesReplica(voters, worker));
 }
 
 function isNeededByNoOther(
@@ -206,7 +206,7 @@ function isNeededByNoOther(
 function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   return (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
     const worker = view.workers.get(id);
-    if (!isEligibleForRole(worker) || worker?.distrustReason !== '' || worker.storeId === '') return [];
+    if (!canAcceptReplicaRole(worker) || worker?.distrustReason !== '' || worker.storeId === '') return [];
     return [{ id, storeId: worker.storeId }];
   });
 }
@@ -215,7 +215,7 @@ function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
  * Computes the confirmation token: a short hash of the partitions, their configurations, the state of each
  * disk, and any additional inputs in `others`.
  */
-export function dataLossToken(
+export function dataLossConfirmationToken(
   workers: WorkerDirectory,
   partitions: readonly LostPartition[],
   ...others: string[]
@@ -249,7 +249,7 @@ export function applyConfirmedDataLoss(
   const next = [...record.partitions];
   for (const { partition, record: seen, voters } of partitions) {
     const current = record.partitions[partition];
-    if (current === undefined || !sameConfiguration(current, seen)) return null;
+    if (current === undefined || !isSamePartitionConfig(current, seen)) return null;
     const primary = { id: voters[0]?.id ?? '', storeId: code, bootCount: 0 };
     next[partition] = { epoch: 0, attempt: current.attempt, primary, voters, learners: [] };
   }

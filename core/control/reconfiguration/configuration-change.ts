@@ -2,9 +2,9 @@
  * The two ring updates of a reconfiguration: allocating its epoch, and committing the new configuration. Each
  * checks a precondition per partition, so that it can be applied to a newer ring than it was planned on.
  */
-import { hasIdentity, type PartitionRecord, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import { includesReplica, type PartitionRecord, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { sameConfiguration, type PartitionReconfiguration } from './partition-reconfiguration.js';
+import { isSamePartitionConfig, type PartitionReconfiguration } from './partition-reconfiguration.js';
 
 /** Returns the boot count (number of process starts) that a worker last reported. */
 type BootCountLookup = (worker: WorkerId) => number;
@@ -18,7 +18,7 @@ export function isPlannedConfigurationCurrent(
   current: PartitionRecord,
 ): boolean {
   if (item.task.initialMembers !== null) return current.epoch === 0;
-  return sameConfiguration(current, item.base);
+  return isSamePartitionConfig(current, item.base);
 }
 
 /**
@@ -53,7 +53,7 @@ export function canCommitConfiguration(
   epoch: number,
 ): boolean {
   if (!isRuleEnabled('commit-checks-attempt')) return current.epoch < epoch;
-  return current.attempt === epoch && sameConfiguration(current, item.base);
+  return current.attempt === epoch && isSamePartitionConfig(current, item.base);
 }
 
 /**
@@ -74,7 +74,7 @@ export function withCommittedConfigurations(
       continue;
     const { voters, base, leaderBootCount } = item;
     const primary = { id: item.chosen.id, storeId: item.chosen.storeId, bootCount: leaderBootCount };
-    const learners = base.learners.filter((learner) => !hasIdentity(voters, learner));
+    const learners = base.learners.filter((learner) => !includesReplica(voters, learner));
     partitions[item.task.partition] = { epoch, attempt: epoch, primary, voters, learners };
     changed = true;
   }

@@ -12,9 +12,9 @@
 import { assert } from '../../assert.js';
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
 import {
-  fenceQuorum,
+  fenceQuorumSize,
   isDataLossConfirmed,
-  sameIdentity,
+  isSameReplicaIdentity,
   type PartitionRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
@@ -55,7 +55,7 @@ export type LeaderSelection =
 export function selectLeader(input: LeaderSelectionInput): LeaderSelection {
   const { record, excluded } = input;
   const counted = eligibleFenceResponses(input);
-  const quorum = isRuleEnabled('fence-before-selection') ? requiredResponseCount(record) : 1;
+  const quorum = isRuleEnabled('fence-before-selection') ? requiredFenceResponseCount(record) : 1;
   if (counted.length < quorum) {
     const lostData = input.responses.some((response) => hasLostData(response, input));
     return { type: 'noQuorum', present: counted.length, needed: quorum, absences: absences(input), lostData };
@@ -83,8 +83,8 @@ export function explainNoLeader(choice: Exclude<LeaderSelection, { type: 'chosen
  * Returns the number of voters that must respond before a leader can be selected. This is normally enough to
  * overlap every majority. After a confirmed data loss, all remaining voters must respond.
  */
-export function requiredResponseCount(record: PartitionRecord): number {
-  return isDataLossConfirmed(record) ? record.voters.length : fenceQuorum(record.voters.length);
+export function requiredFenceResponseCount(record: PartitionRecord): number {
+  return isDataLossConfirmed(record) ? record.voters.length : fenceQuorumSize(record.voters.length);
 }
 
 /** Returns the responses that count towards the quorum. */
@@ -140,7 +140,7 @@ function isListed(response: FenceResponse, record: PartitionRecord): boolean {
 function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
   const { bootCount, runId } = response;
-  const boots = peers.flatMap(({ peerRuns }) => peerRuns).filter((boot) => sameIdentity(boot, response));
+  const boots = peers.flatMap(({ peerRuns }) => peerRuns).filter((boot) => isSameReplicaIdentity(boot, response));
   return boots.some(
     (boot) => boot.bootCount > bootCount || (boot.bootCount === bootCount && boot.runId !== runId),
   );
@@ -153,7 +153,7 @@ function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): 
  */
 function hasLostAcks(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   const { syncedEpoch, lastSeq } = response;
-  const acks = peers.flatMap((peer) => peer.acks).filter((ack) => sameIdentity(ack, response));
+  const acks = peers.flatMap((peer) => peer.acks).filter((ack) => isSameReplicaIdentity(ack, response));
   return acks.some(({ epoch, seq }) => syncedEpoch < epoch || (syncedEpoch === epoch && lastSeq < seq));
 }
 

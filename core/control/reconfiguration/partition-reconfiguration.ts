@@ -1,8 +1,8 @@
 /** The state of one partition during a reconfiguration, and the task that it carries out. */
 import {
-  commitQuorum,
-  hasIdentity,
-  sameIdentity,
+  commitQuorumSize,
+  includesReplica,
+  isSameReplicaIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
   type WorkerId,
@@ -72,10 +72,10 @@ export function isReconfigurationFinished(item: PartitionReconfiguration): boole
  * Returns whether two partition records have the same epoch, primary, voters and learners. A pending
  * reconfiguration is ignored.
  */
-export function sameConfiguration(a: PartitionRecord, b: PartitionRecord): boolean {
+export function isSamePartitionConfig(a: PartitionRecord, b: PartitionRecord): boolean {
   return (
     a.epoch === b.epoch &&
-    sameIdentity(a.primary, b.primary) &&
+    isSameReplicaIdentity(a.primary, b.primary) &&
     a.primary.bootCount === b.primary.bootCount &&
     sameIdentities(a.voters, b.voters) &&
     sameIdentities(a.learners, b.learners)
@@ -83,21 +83,21 @@ export function sameConfiguration(a: PartitionRecord, b: PartitionRecord): boole
 }
 
 function sameIdentities(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
-  return a.length === b.length && a.every((identity) => hasIdentity(b, identity));
+  return a.length === b.length && a.every((identity) => includesReplica(b, identity));
 }
 
 /**
  * Returns the partition's voters after the reconfiguration. A planned voter replacement is skipped if it
  * would remove the newly chosen leader.
  */
-export function nextVoters(item: PartitionReconfiguration, chosen: ReplicaIdentity): ReplicaIdentity[] {
+export function votersAfterReconfiguration(item: PartitionReconfiguration, chosen: ReplicaIdentity): ReplicaIdentity[] {
   const { task, base } = item;
   const plain = base.voters.map(({ id, storeId }) => ({ id, storeId }));
   if (task.replacement === null) return plain;
   const { leaving, joining } = task.replacement;
-  const voters = plain.filter((voter) => leaving === null || !sameIdentity(voter, leaving));
+  const voters = plain.filter((voter) => leaving === null || !isSameReplicaIdentity(voter, leaving));
   if (joining !== null && !voters.some((voter) => voter.id === joining.id)) voters.push(joining);
-  return hasIdentity(voters, chosen) || !isRuleEnabled('leader-stays-voter') ? voters : plain;
+  return includesReplica(voters, chosen) || !isRuleEnabled('leader-stays-voter') ? voters : plain;
 }
 
 /** Records the leader's sync progress, and returns whether it has advanced. */
@@ -107,7 +107,7 @@ export function recordSyncProgress(
 ): boolean {
   const before = item.synced.length;
   for (const identity of response.synced) {
-    if (isVoterOf(item.voters, identity) && !hasIdentity(item.synced, identity)) item.synced.push(identity);
+    if (isVoterOf(item.voters, identity) && !includesReplica(item.synced, identity)) item.synced.push(identity);
   }
   const further = response.progress > item.progress || item.synced.length > before;
   item.progress = Math.max(item.progress, response.progress);
@@ -115,7 +115,7 @@ export function recordSyncProgress(
 }
 
 function isVoterOf(voters: readonly ReplicaIdentity[], identity: ReplicaIdentity): boolean {
-  if (hasIdentity(voters, identity)) return true;
+  if (includesReplica(voters, identity)) return true;
   return !isRuleEnabled('store-id-in-record') && voters.some((voter) => voter.id === identity.id);
 }
 
@@ -123,9 +123,9 @@ function isVoterOf(voters: readonly ReplicaIdentity[], identity: ReplicaIdentity
 export function isMajoritySynced(item: PartitionReconfiguration): boolean {
   const { base, chosen, synced, voters } = item;
   if (chosen === null) return false;
-  const leads = synced.some((identity) => sameIdentity(identity, chosen));
+  const leads = synced.some((identity) => isSameReplicaIdentity(identity, chosen));
   if (!leads && isRuleEnabled('leader-stays-voter')) return false;
-  const newcomers = voters.filter((voter) => !hasIdentity(base.voters, voter));
-  if (!newcomers.every((newcomer) => hasIdentity(synced, newcomer))) return false;
-  return synced.length >= commitQuorum(voters.length);
+  const newcomers = voters.filter((voter) => !includesReplica(base.voters, voter));
+  if (!newcomers.every((newcomer) => includesReplica(synced, newcomer))) return false;
+  return synced.length >= commitQuorumSize(voters.length);
 }

@@ -4,15 +4,15 @@ import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { PartitionReconfiguration } from './partition-reconfiguration.js';
 
-export interface AddressedRequest {
+export interface AddressedControlRequest {
   worker: WorkerId;
   request: ControlRequest;
 }
 
-export function buildPauseRequests(
+export function buildPauseWritesRequests(
   items: readonly PartitionReconfiguration[],
   requestId: number,
-): AddressedRequest[] {
+): AddressedControlRequest[] {
   const byPrimary = new Map<WorkerId, ControlRequestOf<'pauseWrites'>>();
   for (const { task, base } of items) {
     if (task.pauseFor === null) continue;
@@ -34,7 +34,7 @@ export function buildFenceRequests(
   items: readonly PartitionReconfiguration[],
   head: { requestId: number; ringVersion: number; epoch: number },
   stores: { isCompared(identity: ReplicaIdentity): boolean },
-): AddressedRequest[] {
+): AddressedControlRequest[] {
   const byWorker = new Map<WorkerId, ControlRequestOf<'fence'>>();
   for (const { task, base, responses } of items) {
     const fenced = isRuleEnabled('voters-only') ? base.voters : [...base.voters, ...base.learners];
@@ -49,10 +49,10 @@ export function buildFenceRequests(
   return addressed(byWorker);
 }
 
-export function buildLeadRequests(
+export function buildBecomeLeaderRequests(
   items: readonly PartitionReconfiguration[],
   head: { requestId: number; epoch: number },
-): AddressedRequest[] {
+): AddressedControlRequest[] {
   const byStore = new Map<string, { worker: WorkerId; request: ControlRequestOf<'lead'> }>();
   for (const { task, chosen, voters } of items) {
     if (chosen === null) continue;
@@ -65,6 +65,6 @@ export function buildLeadRequests(
   return [...byStore.values()];
 }
 
-function addressed(requests: ReadonlyMap<WorkerId, ControlRequest>): AddressedRequest[] {
+function addressed(requests: ReadonlyMap<WorkerId, ControlRequest>): AddressedControlRequest[] {
   return [...requests].map(([worker, request]) => ({ worker, request }));
 }

@@ -7,12 +7,12 @@
  */
 import type { ControlRequest, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { Limits } from '../../limits.js';
-import { hasIdentity, type ReplicaIdentity, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import { includesReplica, type ReplicaIdentity, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
   selectLeader,
   eligibleFenceResponses,
-  requiredResponseCount,
+  requiredFenceResponseCount,
   explainNoLeader,
   type FenceResponse,
 } from './leader-selection.js';
@@ -24,16 +24,16 @@ import {
 } from './configuration-change.js';
 import {
   buildFenceRequests,
-  buildPauseRequests,
-  buildLeadRequests,
-  type AddressedRequest,
+  buildPauseWritesRequests,
+  buildBecomeLeaderRequests,
+  type AddressedControlRequest,
 } from './reconfiguration-request.js';
 import type { ReconfigurationTask, ReconfigurationOutcome } from '../reconfiguration-task.js';
 import {
   isReconfigurationFinished,
   isMajoritySynced,
   createPartitionReconfiguration,
-  nextVoters,
+  votersAfterReconfiguration,
   recordSyncProgress,
   type PartitionReconfiguration,
 } from './partition-reconfiguration.js';
@@ -122,7 +122,7 @@ export class Reconfiguration {
     const items = this.inState('pausing');
     this.pauseId = this.dependencies.nextRequestId();
     for (const item of items) item.deadline = now + this.dependencies.limits.writePauseTimeoutMs + resendMs;
-    this.sendAll(buildPauseRequests(items, this.pauseId));
+    this.sendAll(buildPauseWritesRequests(items, this.pauseId));
   }
 
   writesPaused(worker: WorkerId, report: WorkerReportOf<'writesPaused'>, now: number): void {
@@ -226,7 +226,7 @@ export class Reconfiguration {
   private chooseReady(now: number): void {
     for (const item of this.inState('fencing')) {
       const counted = eligibleFenceResponses(this.selectionInput(item));
-      if (counted.length >= requiredResponseCount(item.base)) item.quorumAt ??= now;
+      if (counted.length >= requiredFenceResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
       const late = this.isLate(item, now);
       const complete = missing.every((voter) => !this.dependencies.isUp(voter));
@@ -262,7 +262,7 @@ export class Reconfiguration {
 
   private startSync(item: PartitionReconfiguration, chosen: FenceResponse, now: number): void {
     item.chosen = chosen;
-    item.voters = nextVoters(item, chosen);
+    item.voters = votersAfterReconfiguration(item, chosen);
     item.leaderBootCount = chosen.bootCount;
     item.state = isRuleEnabled('sync-before-commit') ? 'syncing' : 'ready';
     this.extendDeadline(item, now);
@@ -277,7 +277,7 @@ export class Reconfiguration {
     this.leadDue = false;
     this.leadsSentAt = now;
     if (this.leadId === 0) this.leadId = this.dependencies.nextRequestId();
-    this.sendAll(buildLeadRequests(items, { requestId: this.leadId, epoch: this.epoch }));
+    this.sendAll(buildBecomeLeaderRequests(items, { requestId: this.leadId, epoch: this.epoch }));
   }
 
   leading(worker: WorkerId, report: WorkerReportOf<'leading'>, now: number): void {
@@ -385,7 +385,7 @@ export class Reconfiguration {
     const joining = task.replacement?.joining ?? null;
     const planned = task.kind === 'move' || task.kind === 'replace';
     const missed = planned && chosen?.id !== task.preferred[0];
-    const achieved = !missed && (joining === null || hasIdentity(voters, joining));
+    const achieved = !missed && (joining === null || includesReplica(voters, joining));
     const tookMs = now - this.startedAt;
     const ending = { reason: '', lostData: false, failedLeader: null, tookMs, epoch: this.epoch };
     this.dependencies.taskEnded({ task, done: true, achieved, ...ending }, now);
@@ -426,7 +426,7 @@ export class Reconfiguration {
     return durationMs * this.dependencies.timeoutFactor(item.task.partition);
   }
 
-  private sendAll(requests: readonly AddressedRequest[]): void {
+  private sendAll(requests: readonly AddressedControlRequest[]): void {
     for (const { worker, request } of requests) this.dependencies.send(worker, request);
   }
 

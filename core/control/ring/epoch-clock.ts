@@ -11,7 +11,7 @@
  */
 import {
   wallClockToEpoch,
-  epochsMax,
+  maxEpochNumber,
   epochsPerSecond,
   isEpochInRange,
   epochWrapSize,
@@ -29,7 +29,7 @@ const plannedLeadMax = epochsPerSecond;
  * Safety margin added to the highest epoch and ring version that the workers report when a lost ring
  * configuration is recovered. It covers values that were allocated but never reached a worker.
  */
-export const maxUnobservedEpochs = 64;
+export const recoveryEpochSafetyMargin = 64;
 
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
@@ -45,14 +45,14 @@ export function initialEpochCounter(least: number, wall: number, behindMax: numb
   if (clock === 0 || !isRuleEnabled('epochs-follow-clock')) return least;
   const wraps = Math.max(0, Math.ceil((least - behindMax - clock) / epochWrapSize));
   const raised = clock + wraps * epochWrapSize;
-  return raised < epochsMax ? Math.max(least, raised) : least;
+  return raised < maxEpochNumber ? Math.max(least, raised) : least;
 }
 
 /**
  * Returns the starting epoch of a cluster that is restored from a backup whose highest epoch is `highest`.
  * The result exceeds any epoch that the original cluster can have used, even if it is still running.
  */
-export function restoredEpoch(highest: number, wall: number): number {
+export function initialEpochAfterRestore(highest: number, wall: number): number {
   return initialEpochCounter(highest, wall, maxEpochsAheadOfClock) + maxEpochsAheadOfClock;
 }
 
@@ -108,7 +108,7 @@ export class EpochClock {
    */
   countersAbove(seen: Counters): Counters {
     const above = (highest: number) =>
-      initialEpochCounter(highest === 0 ? 0 : highest + maxUnobservedEpochs, this.wall, 0);
+      initialEpochCounter(highest === 0 ? 0 : highest + recoveryEpochSafetyMargin, this.wall, 0);
     return { version: above(seen.version) + 1, epochCounter: above(seen.epochCounter) };
   }
 
@@ -130,7 +130,7 @@ export class EpochClock {
     const counted = known === null ? 0 : Math.max(known.version, known.epochCounter);
     if (isEpochInRange(highest, counted, known === null ? 0 : this.wall)) return true;
     this.implausibleReporters.add(worker);
-    return highest < epochsMax && this.implausibleReporters.size > 1;
+    return highest < maxEpochNumber && this.implausibleReporters.size > 1;
   }
 
   private ensureStarted(counter: number): { epoch: number; now: number } {

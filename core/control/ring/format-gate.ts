@@ -6,7 +6,7 @@
  * up. A new cluster starts with the latest format.
  */
 import { hasCapability } from '../../protocol/model/boot-id.js';
-import { latestFormat, oldestFormat } from '../../ring/data-format.js';
+import { latestDataFormat, oldestDataFormat } from '../../ring/data-format.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
@@ -16,34 +16,34 @@ import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.
  * oldest version.
  */
 export function supportsDataFormat({ runId }: WorkerRecord, format: number): boolean {
-  return format <= oldestFormat || hasCapability(runId, `format${format}`);
+  return format <= oldestDataFormat || hasCapability(runId, `format${format}`);
 }
 
 /** Returns the latest data format that all of the given workers read. */
-export function commonDataFormat(workers: readonly WorkerRecord[]): number {
+export function latestCommonDataFormat(workers: readonly WorkerRecord[]): number {
   const isCommon = (format: number) => workers.every((worker) => supportsDataFormat(worker, format));
-  let format = latestFormat();
+  let format = latestDataFormat();
   while (!isCommon(format)) format -= 1;
   return format;
 }
 
 /** Returns whether every member and every expected worker is up and reads the latest format. */
-export function allSupportLatestFormat(record: RingRecord, workers: WorkerDirectory): boolean {
+export function allWorkersReadLatestFormat(record: RingRecord, workers: WorkerDirectory): boolean {
   if (!isRuleEnabled('format-gate-needs-all-workers')) return true;
   const expected = workers.all().filter((worker) => worker.expected !== null);
   const ids = new Set([...Object.keys(record.members), ...expected.map(({ id }) => id)]);
   return [...ids].every((id) => {
     const worker = workers.get(id);
-    return worker?.liveness === 'alive' && supportsDataFormat(worker, latestFormat());
+    return worker?.liveness === 'alive' && supportsDataFormat(worker, latestDataFormat());
   });
 }
 
 /** Returns whether a worker has reported that it does not read the latest format. */
 function isUnable(worker: WorkerRecord): boolean {
-  return worker.runId !== '' && !supportsDataFormat(worker, latestFormat());
+  return worker.runId !== '' && !supportsDataFormat(worker, latestDataFormat());
 }
 
-export class FormatGate {
+export class DataFormatUpgradeGate {
   /**
    * Start of the current period in which no worker is known to lack support for the latest data format. Null
    * while any worker reports that it cannot read that format.
@@ -59,13 +59,13 @@ export class FormatGate {
    * Returns whether the cluster should switch to the latest data format now. Call it in every planning pass.
    */
   isDue(record: RingRecord, now: number): boolean {
-    if (record.formatVersion >= latestFormat()) return false;
+    if (record.formatVersion >= latestDataFormat()) return false;
     if (this.workers.all().some(isUnable)) {
       this.supportedSince = null;
       return false;
     }
     this.supportedSince ??= now;
     const isOver = now - this.supportedSince >= this.rollbackWindowMs;
-    return isOver && allSupportLatestFormat(record, this.workers);
+    return isOver && allWorkersReadLatestFormat(record, this.workers);
   }
 }

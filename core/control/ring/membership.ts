@@ -2,12 +2,12 @@
  * Maintains the ring's member list, which holds the workers' addresses. It contains no store IDs, and
  * updating it never changes the identities of a partition's replicas.
  */
-import type { Member, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { RingMember, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { PeerAddress, ExpectedWorker } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
-export function toRingMember(expectation: ExpectedWorker): Member {
+export function toRingMember(expectation: ExpectedWorker): RingMember {
   const { host, peerPort, clientPort, zone, desiredState } = expectation;
   return { host, peerPort, clientPort, zone, state: desiredState === 'remove' ? 'draining' : 'active' };
 }
@@ -29,7 +29,7 @@ export function workerAddresses(
   return addresses;
 }
 
-function sameMember(a: Member | undefined, b: Member): boolean {
+function sameMember(a: RingMember | undefined, b: RingMember): boolean {
   return (
     a?.host === b.host &&
     a.peerPort === b.peerPort &&
@@ -40,7 +40,7 @@ function sameMember(a: Member | undefined, b: Member): boolean {
 }
 
 /** Returns whether the ring has the current address of every expected worker. */
-export function hasCurrentAddresses(record: RingRecord, workers: WorkerDirectory): boolean {
+export function hasCurrentWorkerAddresses(record: RingRecord, workers: WorkerDirectory): boolean {
   const expected = workers.all().flatMap((worker) => worker.expected ?? []);
   const isCurrent = ({ id, host, peerPort }: ExpectedWorker) => {
     const member = record.members[id];
@@ -59,7 +59,7 @@ export function withDesiredMembers(
   replicationFactor: number,
 ): RingRecord | null {
   if (workers.all().every((worker) => worker.expected === null)) return null;
-  const members: Record<WorkerId, Member> = {};
+  const members: Record<WorkerId, RingMember> = {};
   let changed = record.replicationFactor !== replicationFactor;
   for (const worker of workers.all()) {
     if (worker.expected === null) continue;
@@ -84,7 +84,7 @@ export function withDesiredMembers(
  * Returns whether a worker that has just made contact should be reported as back from a failure. Returns
  * false while the cluster is bootstrapping, and for a worker that is joining for the first time.
  */
-export function isBackFromFailure(worker: WorkerRecord, record: RingRecord | null): boolean {
+export function hasWorkerRecovered(worker: WorkerRecord, record: RingRecord | null): boolean {
   if (worker.deadAt === null || record === null) return false;
   return worker.missed || replicaHostingWorkers(record).has(worker.id);
 }

@@ -23,8 +23,8 @@
  */
 import type { ReplicaReport } from '../../protocol/messages/control-message.js';
 import {
-  commitQuorum,
-  hasIdentity,
+  commitQuorumSize,
+  includesReplica,
   hostsAnyReplica,
   type ReplicaIdentity,
   type PartitionRecord,
@@ -118,7 +118,7 @@ export function planRingRecovery({ holders, expected, home, outdated }: RingReco
 
 function lostVoters({ partitions }: RingRecord, holders: readonly RingRecoveryResponse[]): WorkerId[] {
   const voters = partitions.flatMap((partition) => partition.voters);
-  return voters.filter((voter) => !hasIdentity(holders, voter)).map(({ id }) => id);
+  return voters.filter((voter) => !includesReplica(holders, voter)).map(({ id }) => id);
 }
 
 function newestFirst(holders: readonly RingRecoveryResponse[], outdated: RingRecord | null): RingRecord[] {
@@ -169,8 +169,8 @@ function listUncertainPartitions(
       return !isDistrusted && (promised <= epoch || !isRuleEnabled('ring-recovery-checks-promises'));
     });
     if (epoch === 0) return false;
-    const agreeing = voters.filter((voter) => hasIdentity(unpromised, voter));
-    if (agreeing.length >= commitQuorum(voters.length)) return true;
+    const agreeing = voters.filter((voter) => includesReplica(unpromised, voter));
+    if (agreeing.length >= commitQuorumSize(voters.length)) return true;
     return (
       hasKeptItsVoters(record, ring, { unpromised, workers }) ||
       hasNoLaterSync(record, ring, { holders, workers, partition })

@@ -14,11 +14,11 @@
  */
 import { parseRecoveryPoint } from '../../backup/recovery-window.js';
 import {
-  isPermanentFailure,
+  isPermanentRestoreFailure,
   isSameRestoreCommand,
   parseRestoreFailure,
   type RestoreFailure,
-  type FoundBackup,
+  type RestoreSourceBackup,
   type RestoreCommand,
   type RestoreReport,
 } from '../../backup/restore-message.js';
@@ -27,15 +27,15 @@ import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { EffectEmitter } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
-import { restoredEpoch } from './epoch-clock.js';
-import { commonDataFormat } from './format-gate.js';
+import { initialEpochAfterRestore } from './epoch-clock.js';
+import { latestCommonDataFormat } from './format-gate.js';
 import { buildInitialRing, type ClusterTopology } from './ring-bootstrap.js';
 
-export type RestoreStep =
+export type RingRestoreStep =
   { type: 'wait'; waitingFor: string; failure?: RestoreFailure } | { type: 'create'; record: RingRecord };
 
 interface Plan {
-  backup: FoundBackup;
+  backup: RestoreSourceBackup;
   epoch: number;
   /** The planned ring. It lists the workers, but not yet their new stores. */
   ring: RingRecord;
@@ -79,7 +79,7 @@ export class RestoredRingBuilder {
   }
 
   /** Advances the restore. Call it while there is no persisted ring and no worker has data. */
-  step(now: number, wall: number): RestoreStep {
+  step(now: number, wall: number): RingRestoreStep {
     const expected = this.workers.all().filter((worker) => worker.expected !== null);
     const unreported = expected.filter((worker) => !worker.complete || worker.liveness !== 'alive');
     if (expected.length === 0 || unreported.length > 0)
@@ -91,7 +91,7 @@ export class RestoredRingBuilder {
       text: this.responseOf(worker)?.failed ?? '',
     }));
     const failure =
-      failures.find(({ text }) => isPermanentFailure(text)) ?? failures.find(({ text }) => text !== '');
+      failures.find(({ text }) => isPermanentRestoreFailure(text)) ?? failures.find(({ text }) => text !== '');
     if (failure !== undefined) {
       const waitingFor = `the backup to be restored; ${failure.id} reports: ${failure.text}`;
       return { type: 'wait', waitingFor, failure: parseRestoreFailure(failure.text) };
@@ -155,7 +155,7 @@ export class RestoredRingBuilder {
     if (wall < backup.endedAtMs - clockSlackMs) {
       return 'the controller clock to be corrected: it is earlier than the completion time of the backup';
     }
-    const epoch = started?.made?.epoch ?? restoredEpoch(backup.highestEpoch, wall);
+    const epoch = started?.made?.epoch ?? initialEpochAfterRestore(backup.highestEpoch, wall);
     const { clusterId, replicationFactor } = this.topology;
     const topology = { clusterId, replicationFactor, partitionCount: backup.partitionCount };
     const ring = buildInitialRing(topology, { version: epoch, epoch }, expected, expected);
@@ -169,7 +169,7 @@ export class RestoredRingBuilder {
     return { backup, epoch, ring, commands, workers };
   }
 
-  private proceed(plan: Plan, expected: readonly WorkerRecord[]): RestoreStep {
+  private proceed(plan: Plan, expected: readonly WorkerRecord[]): RingRestoreStep {
     const stores = new Map<WorkerId, string>();
     let loaded = 0;
     let wanted = 0;
@@ -190,7 +190,7 @@ export class RestoredRingBuilder {
       const id = parseRecoveryPoint(plan.backup.folder).directory.split('/').at(-1) ?? '';
       return wait(`backup ${id} to load (${share}% done)`);
     }
-    const record = { ...buildRestoredRing(plan, stores), formatVersion: commonDataFormat(expected) };
+    const record = { ...buildRestoredRing(plan, stores), formatVersion: latestCommonDataFormat(expected) };
     return { type: 'create', record };
   }
 }
@@ -208,7 +208,7 @@ function buildRestoredRing({ ring, epoch }: Plan, stores: ReadonlyMap<WorkerId, 
   return { ...ring, partitions };
 }
 
-function wait(waitingFor: string): RestoreStep {
+function wait(waitingFor: string): RingRestoreStep {
   return { type: 'wait', waitingFor };
 }
 

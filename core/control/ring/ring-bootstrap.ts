@@ -6,9 +6,9 @@
  */
 import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
-import { latestFormat, oldestFormat } from '../../ring/data-format.js';
-import type { Member, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { allSupportLatestFormat } from './format-gate.js';
+import { latestDataFormat, oldestDataFormat } from '../../ring/data-format.js';
+import type { RingMember, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { allWorkersReadLatestFormat } from './format-gate.js';
 import { toRingMember } from './membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
@@ -70,7 +70,7 @@ export class RingBootstrap {
       return { type: 'wait', waitingFor: `the remaining ${remaining} to report` };
     }
     const record = buildInitialRing(this.topology, seen, expected, known);
-    const formatVersion = allSupportLatestFormat(record, workers) ? latestFormat() : oldestFormat;
+    const formatVersion = allWorkersReadLatestFormat(record, workers) ? latestDataFormat() : oldestDataFormat;
     return { type: 'create', record: { ...record, formatVersion } };
   }
 }
@@ -90,7 +90,7 @@ export function buildInitialRing(
   known: readonly WorkerRecord[],
 ): RingRecord {
   const { clusterId, partitionCount, replicationFactor } = topology;
-  const members: Record<WorkerId, Member> = {};
+  const members: Record<WorkerId, RingMember> = {};
   for (const { id, expected: expectation } of expected) {
     if (expectation !== null) members[id] = toRingMember(expectation);
   }
@@ -108,7 +108,7 @@ export function buildInitialRing(
     };
   });
   return {
-    formatVersion: oldestFormat,
+    formatVersion: oldestDataFormat,
     clusterId,
     version: seen.version,
     epochCounter: seen.epoch,

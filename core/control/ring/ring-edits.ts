@@ -4,10 +4,10 @@
  * still holds.
  */
 import type { LogFields } from '../../log-event.js';
-import { latestFormat } from '../../ring/data-format.js';
-import { hasIdentity, minRollbackVersion, sameIdentity, type RingRecord } from '../../ring/ring-record.js';
+import { latestDataFormat } from '../../ring/data-format.js';
+import { includesReplica, minRollbackVersion, isSameReplicaIdentity, type RingRecord } from '../../ring/ring-record.js';
 import type { ClusterTopology } from './ring-bootstrap.js';
-import { allSupportLatestFormat } from './format-gate.js';
+import { allWorkersReadLatestFormat } from './format-gate.js';
 import { withDesiredMembers } from './membership.js';
 import {
   dataLossConfirmedEvent,
@@ -28,7 +28,7 @@ interface Dependencies {
   changed(now: number): void;
 }
 
-export class RingEdits {
+export class RingEditor {
   private isAcceptingLoss = false;
   private readonly changingLearners = new Set<number>();
   private membersChanging = false;
@@ -88,13 +88,13 @@ export class RingEdits {
     this.isRaisingFormat = true;
     this.updater.queue({
       apply: (current) =>
-        current.formatVersion < latestFormat() && allSupportLatestFormat(current, this.workers)
-          ? { ...current, formatVersion: latestFormat() }
+        current.formatVersion < latestDataFormat() && allWorkersReadLatestFormat(current, this.workers)
+          ? { ...current, formatVersion: latestDataFormat() }
           : null,
       done: (outcome, record, now) => {
         this.isRaisingFormat = false;
         if (outcome !== 'swapped') return;
-        const fields = { format: latestFormat(), minRollbackVersion: minRollbackVersion(record) };
+        const fields = { format: latestDataFormat(), minRollbackVersion: minRollbackVersion(record) };
         this.dependencies.logEvent('data format upgraded', fields);
         this.dependencies.changed(now);
       },
@@ -128,12 +128,12 @@ export class RingEdits {
 function withLearner(record: RingRecord, change: LearnerChange, epoch: number): RingRecord | null {
   const current = record.partitions[change.partition];
   if (current?.epoch !== epoch || current.attempt !== epoch) return null;
-  const present = hasIdentity(current.learners, change.learner);
+  const present = includesReplica(current.learners, change.learner);
   if (present === (change.action === 'add')) return null;
-  if (change.action === 'add' && hasIdentity(current.voters, change.learner)) return null;
+  if (change.action === 'add' && includesReplica(current.voters, change.learner)) return null;
   const { id, storeId } = change.learner;
   const learners = present
-    ? current.learners.filter((learner) => !sameIdentity(learner, change.learner))
+    ? current.learners.filter((learner) => !isSameReplicaIdentity(learner, change.learner))
     : [...current.learners, { id, storeId }];
   const partitions = [...record.partitions];
   partitions[change.partition] = { ...current, learners };

@@ -5,7 +5,7 @@
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import { decodeRing } from '../../protocol/wire/ring-codec.js';
-import { highestRingCounter, isEpochInRange } from '../../ring/epoch-bounds.js';
+import { highestRingVersionOrEpoch, isEpochInRange } from '../../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { ClusterTopology, HighestReportedCounters } from './ring-bootstrap.js';
 import type { EffectEmitter } from '../control-event.js';
@@ -77,7 +77,7 @@ export class RingRecovery {
     try {
       const ring = payload === null ? null : decodeRing(payload);
       const isOwn =
-        ring?.clusterId === this.options.topology.clusterId && isInRange(highestRingCounter(ring));
+        ring?.clusterId === this.options.topology.clusterId && isInRange(highestRingVersionOrEpoch(ring));
       const epoch = isInRange(highestEpoch) ? highestEpoch : 0;
       const response = { id: worker, storeId, highestEpoch: epoch, reportsBefore, replicas: null };
       this.responses.set(worker, { ...response, ring: isOwn ? ring : null });

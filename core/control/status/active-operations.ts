@@ -2,17 +2,17 @@
  * Summarizes work in progress for display: reconfigurations, replicas being built, and dead workers whose
  * replicas will be rebuilt elsewhere, each with its progress.
  */
-import type { OperationSnapshot } from '../../status-snapshot/cluster-snapshot.js';
+import type { ActiveOperationSnapshot } from '../../status-snapshot/cluster-snapshot.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
 import { isReconfigurationFinished } from '../reconfiguration/partition-reconfiguration.js';
-import { isEligibleForRole } from '../workers/worker-directory.js';
+import { canAcceptReplicaRole } from '../workers/worker-directory.js';
 
 export function listActiveOperations(
   view: PlannerInput,
   batches: readonly Reconfiguration[],
-): OperationSnapshot[] {
+): ActiveOperationSnapshot[] {
   return [...listReconfigurations(view, batches), ...listRebuilds(view), ...listDeadWorkers(view)];
 }
 
@@ -22,8 +22,8 @@ const noProgress = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 
  * Lists the running reconfigurations for display. Batches of the same kind are merged, so that the user sees
  * a single failover instead of one per batch.
  */
-function listReconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): OperationSnapshot[] {
-  const operations = new Map<string, OperationSnapshot>();
+function listReconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): ActiveOperationSnapshot[] {
+  const operations = new Map<string, ActiveOperationSnapshot>();
   for (const batch of batches) {
     if (batch.kind === null) continue;
     const items = [...batch.items.values()];
@@ -41,8 +41,8 @@ function listReconfigurations(view: PlannerInput, batches: readonly Reconfigurat
   return [...operations.values()];
 }
 
-function listRebuilds(view: PlannerInput): OperationSnapshot[] {
-  const operations = new Map<WorkerId, OperationSnapshot>();
+function listRebuilds(view: PlannerInput): ActiveOperationSnapshot[] {
+  const operations = new Map<WorkerId, ActiveOperationSnapshot>();
   view.record.partitions.forEach(({ learners }, partition) => {
     const followers = servingPrimaryReport(view, partition)?.followers ?? [];
     for (const { id, storeId } of learners) {
@@ -59,10 +59,10 @@ function listRebuilds(view: PlannerInput): OperationSnapshot[] {
   return [...operations.values()];
 }
 
-function listDeadWorkers(view: PlannerInput): OperationSnapshot[] {
+function listDeadWorkers(view: PlannerInput): ActiveOperationSnapshot[] {
   const { replacementDelayMs } = view.limits;
-  const fit = view.workers.all().filter(isEligibleForRole).length;
-  const operations: OperationSnapshot[] = [];
+  const fit = view.workers.all().filter(canAcceptReplicaRole).length;
+  const operations: ActiveOperationSnapshot[] = [];
   for (const { id, deadAt, liveness } of view.workers.all()) {
     if (liveness !== 'dead' || deadAt === null) continue;
     const partitions = view.record.partitions.filter(({ voters }) => voters.some((voter) => voter.id === id));

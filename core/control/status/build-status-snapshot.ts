@@ -10,10 +10,10 @@ import type {
   RestartSafetySnapshot,
   WorkerSnapshot,
 } from '../../status-snapshot/cluster-snapshot.js';
-import { formatPartition } from '../../status-snapshot/partition-encoding.js';
+import { encodePartitionSnapshot } from '../../status-snapshot/partition-encoding.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import {
-  commitQuorum,
+  commitQuorumSize,
   type ReplicaIdentity,
   type PartitionRecord,
   type WorkerId,
@@ -27,15 +27,15 @@ import {
   type WorkerStatus,
 } from './cluster-status.js';
 import { liveVoters, servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
-import type { ControllerView } from './controller-view.js';
+import type { ControllerStatusInput } from './controller-view.js';
 import { listActiveOperations } from './active-operations.js';
 import { assessRestartSafety } from './restart-safety.js';
 
-export type ControlSnapshot = Pick<ClusterSnapshot, 'workers' | 'ages' | 'partitions' | 'works'> & {
+export type ControllerStatusSnapshot = Pick<ClusterSnapshot, 'workers' | 'ages' | 'partitions' | 'works'> & {
   head: Omit<ClusterSummary, 'controller' | 'active' | 'remainingMs' | 'heartbeatTimeoutMs'>;
 };
 
-export function buildStatusSnapshot(controllerView: ControllerView): ControlSnapshot {
+export function buildStatusSnapshot(controllerView: ControllerStatusInput): ControllerStatusSnapshot {
   const status = buildClusterStatus(controllerView);
   const { view } = controllerView;
   const partitions = view === null ? [] : partitionSnapshots(controllerView, view, status.workers);
@@ -55,16 +55,16 @@ export function buildStatusSnapshot(controllerView: ControllerView): ControlSnap
     head: buildSummary(controllerView, status, partitions),
     workers,
     ages,
-    partitions: partitions.map(formatPartition),
+    partitions: partitions.map(encodePartitionSnapshot),
     works: view === null ? [] : listActiveOperations(view, controllerView.batches),
   };
 }
 
 function buildSummary(
-  controllerView: ControllerView,
+  controllerView: ControllerStatusInput,
   status: ClusterStatus,
   partitions: PartitionSnapshot[],
-): ControlSnapshot['head'] {
+): ControllerStatusSnapshot['head'] {
   const { ringVersion, epochCounter, partitionCount, replicationFactor, message, waitingFor } = status;
   const { clusterId } = controllerView.topology;
   const head = { clusterId, ringVersion, epochCounter, partitionCount, replicationFactor };
@@ -136,7 +136,7 @@ function workerSnapshot(
 }
 
 function partitionSnapshots(
-  { batches }: ControllerView,
+  { batches }: ControllerStatusInput,
   view: PlannerInput,
   workers: readonly WorkerStatus[],
 ): PartitionSnapshot[] {
@@ -162,14 +162,14 @@ function partitionSnapshots(
 function stateWhilePaused(view: PlannerInput, record: PartitionRecord): PartitionSnapshot['state'] {
   const present = liveVoters(view, record).length;
   const { length } = record.voters;
-  if (present < commitQuorum(length)) return 'noQuorum';
+  if (present < commitQuorumSize(length)) return 'noQuorum';
   if (present < length || present < view.record.replicationFactor) return 'under';
   return length < safeReplicationFactor ? 'few' : 'full';
 }
 
 function stateOf(view: PlannerInput, record: PartitionRecord, partition: number): PartitionSnapshot['state'] {
   if (record.epoch === 0) return 'new';
-  const quorum = commitQuorum(record.voters.length);
+  const quorum = commitQuorumSize(record.voters.length);
   const present = liveVoters(view, record).length;
   const unreported = record.voters.filter(({ id }) => hasNotReported(view, id)).length;
   if (present < quorum) return present + unreported >= quorum ? 'unreported' : 'noQuorum';

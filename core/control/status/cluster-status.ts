@@ -6,7 +6,7 @@ import type { RestoreFailure } from '../../backup/restore-message.js';
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
-import { quarantineTotals, type QuarantineTotals } from '../../protocol/model/quarantine.js';
+import { sumQuarantinedStores, type QuarantineTotals } from '../../protocol/model/quarantine.js';
 import {
   isDataLossConfirmed,
   minRollbackVersion,
@@ -22,7 +22,7 @@ import {
   type UnconfirmedDataLoss,
   type LostPartition,
 } from '../planning/unsafe-recovery.js';
-import type { ControllerView } from './controller-view.js';
+import type { ControllerStatusInput } from './controller-view.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import type { PartitionStateCounts, WorkerOverview } from '../../status-snapshot/cluster-snapshot.js';
 
@@ -106,7 +106,7 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
       ringVersion: worker?.ringVersion ?? 0,
       ...(counts.get(id) ?? { primaries: 0, replicas: 0, learners: 0 }),
       diskFull: worker?.diskFull ?? false,
-      quarantine: quarantineTotals(worker?.store?.report.quarantined ?? []),
+      quarantine: sumQuarantinedStores(worker?.store?.report.quarantined ?? []),
     };
   });
 }
@@ -275,7 +275,7 @@ function describeLowReplication(copies: number): string {
   return `only ${copies === 1 ? '1 replica' : `${copies} replicas`} of each partition`;
 }
 
-export function buildClusterStatus(controllerView: ControllerView): ClusterStatus {
+export function buildClusterStatus(controllerView: ControllerStatusInput): ClusterStatus {
   const { view } = controllerView;
   if (view === null) return statusWithoutRing(controllerView);
   const { record } = view;
@@ -291,7 +291,7 @@ export function buildClusterStatus(controllerView: ControllerView): ClusterStatu
 }
 
 /** Builds the status when there is no usable ring. */
-function statusWithoutRing(controllerView: ControllerView): ClusterStatus {
+function statusWithoutRing(controllerView: ControllerStatusInput): ClusterStatus {
   const { topology, record, workers, halted, waitingFor } = controllerView;
   const unconfirmedDataLoss = lossStatus(controllerView.loss);
   return {

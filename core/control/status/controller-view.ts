@@ -9,7 +9,7 @@ import type { PlannerInput } from '../planning/planner-input.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
-export interface ControllerView {
+export interface ControllerStatusInput {
   now: number;
   /** Topology of the initial ring, for use until a ring exists. */
   topology: { clusterId: string; partitionCount: number; replicationFactor: number };

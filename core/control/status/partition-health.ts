@@ -6,7 +6,7 @@
 import { type PlannerInput, servingPrimaryReport } from '../planning/planner-input.js';
 import type { ReconfigurationOutcome } from '../reconfiguration-task.js';
 import { ReconfigurationEventBatcher, type ReconfigurationEvent } from './reconfiguration-events.js';
-import { SettlingPartitionTracker } from './settling-partitions.js';
+import { OutOfSyncPartitionTracker } from './settling-partitions.js';
 import { primaryReachesQuorum } from '../planning/reachability.js';
 
 /**
@@ -21,7 +21,7 @@ const failoverMs = 10_000;
 const failedFailoverMs = 3_000;
 
 export class PartitionHealthTracker {
-  readonly settling = new SettlingPartitionTracker();
+  readonly settling = new OutOfSyncPartitionTracker();
   /** Time since which each partition has had no primary that can commit writes. */
   private readonly unavailableSince = new Map<number, number>();
   /** Reason why the last reconfiguration of each partition failed. */

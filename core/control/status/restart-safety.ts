@@ -4,10 +4,10 @@
  * of the cluster is healthy.
  */
 import type { RestartSafetySnapshot } from '../../status-snapshot/cluster-snapshot.js';
-import { commitQuorum, type ReplicaIdentity, type WorkerId } from '../../ring/ring-record.js';
+import { commitQuorumSize, type ReplicaIdentity, type WorkerId } from '../../ring/ring-record.js';
 import {
   hasQuorum,
-  isCaughtUp,
+  isFollowerCaughtUp,
   liveVoters,
   servingPrimaryReport,
   type PlannerInput,
@@ -18,7 +18,7 @@ import {
   type ClusterStatus,
   type WorkerStatus,
 } from './cluster-status.js';
-import type { ControllerView } from './controller-view.js';
+import type { ControllerStatusInput } from './controller-view.js';
 
 export interface RestartSafety extends RestartSafetySnapshot {
   id: WorkerId;
@@ -46,7 +46,7 @@ export function describeRestartBlocker(others: readonly Known[], isFullyReplicat
 
 /** Returns, for every known worker, whether it can be restarted safely and, if not, the reason. */
 export function assessRestartSafety(
-  controllerView: ControllerView,
+  controllerView: ControllerStatusInput,
   { workers, partitions }: ClusterStatus = buildClusterStatus(controllerView),
 ): RestartSafety[] {
   const { view } = controllerView;
@@ -74,7 +74,7 @@ function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
   view.record.partitions.forEach((record, partition) => {
     if (record.epoch === 0 || !hasQuorum(view, record) || view.unavailableReason(partition) !== '') return;
     const inSync = liveVoters(view, record).filter((voter) => isInSync(view, partition, voter));
-    if (inSync.length > commitQuorum(record.voters.length)) return;
+    if (inSync.length > commitQuorumSize(record.voters.length)) return;
     for (const { id } of inSync) needed.set(id, (needed.get(id) ?? 0) + 1);
   });
   return needed;
@@ -87,5 +87,5 @@ function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
 function isInSync(view: PlannerInput, partition: number, voter: ReplicaIdentity): boolean {
   const report = servingPrimaryReport(view, partition);
   if (report === null || view.isSettling(partition)) return true;
-  return voter.id === view.record.partitions[partition]?.primary.id || isCaughtUp(report, voter);
+  return voter.id === view.record.partitions[partition]?.primary.id || isFollowerCaughtUp(report, voter);
 }

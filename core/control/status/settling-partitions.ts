@@ -19,7 +19,7 @@ import {
  */
 const settleHeartbeats = 3;
 
-export class SettlingPartitionTracker {
+export class OutOfSyncPartitionTracker {
   /**
    * Time since which each partition has been out of sync. The value is -Infinity if the partition has also
    * lost a replica, which disables the grace period.

@@ -16,7 +16,7 @@ import type { Limits } from '../../limits.js';
 import { ControllerStats } from './controller-stats.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { EffectEmitter, ProbeOutcome } from '../control-event.js';
-import { recordContact, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
+import { recordWorkerContact, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
 
 interface Suspicion {
   token: number | null;
@@ -68,7 +68,7 @@ export class FailureDetector {
   }
 
   handleContact(worker: WorkerRecord, via: WorkerId | null, now: number): void {
-    recordContact(worker, via, now);
+    recordWorkerContact(worker, via, now);
     if (!this.isIsolated) return;
     this.isIsolated = false;
     for (const other of this.workers.all()) {

@@ -8,23 +8,23 @@
  */
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { EffectEmitter } from '../control-event.js';
-import { detectStaleDisk, retiringPrefix } from '../../protocol/model/boot-history.js';
+import { detectStaleDisk, retiringStoreReasonPrefix } from '../../protocol/model/boot-history.js';
 import {
   maxRecordedDataLosses,
   type ConfirmedDataLoss,
-  type KnownLocalStore,
+  type WorkerDiskRecord,
   type RingMetadata,
 } from '../../ring/ring-metadata.js';
 import {
-  fenceQuorum,
-  hasIdentity,
+  fenceQuorumSize,
+  includesReplica,
   isDataLossConfirmed,
   hostsAnyReplica,
   type PartitionRecord,
   type RingRecord,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { arePromisesChecked, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
+import { arePromisedEpochsVerified, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
 
 type StoreReport = WorkerReportOf<'store'>;
 
@@ -33,7 +33,7 @@ const storesMax = 4;
 const saveEveryMs = 60_000;
 
 export class LocalStoreRegistry {
-  private stores: KnownLocalStore[] = [];
+  private stores: WorkerDiskRecord[] = [];
   private homes: string[] = [];
   /**
    * Whether the list of the cluster's deployment IDs is known to be complete. That is the case once the ring
@@ -144,10 +144,10 @@ export class LocalStoreRegistry {
     // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
     const hadVote = before?.report.votes === true && !report.votes;
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
-    const isRetiring = report.distrustReason.startsWith(retiringPrefix);
+    const isRetiring = report.distrustReason.startsWith(retiringStoreReasonPrefix);
     const distrustReason = isRetiring ? '' : report.distrustReason;
     worker.store = { report: { ...report, distrustReason }, lastSeenAt: isFirst ? now : before.lastSeenAt };
-    if (isRetiring) worker.retirement = report.distrustReason.slice(retiringPrefix.length);
+    if (isRetiring) worker.retirement = report.distrustReason.slice(retiringStoreReasonPrefix.length);
     if (distrustReason !== '') worker.distrustReason = distrustReason;
     if (report.votes) this.rememberReported(worker.id, report);
     return isFirst && !report.votes;
@@ -198,7 +198,7 @@ export class LocalStoreRegistry {
     const named = partitions.filter(isDataLossConfirmed).flatMap(({ voters }) => voters);
     const stores = this.workers.all().flatMap((worker) => {
       const { id, store, distrustReason } = worker;
-      if (store === null || distrustReason === '' || !hasIdentity(named, { id, storeId: worker.storeId }))
+      if (store === null || distrustReason === '' || !includesReplica(named, { id, storeId: worker.storeId }))
         return [];
       const { storeId, bootCount, runId, position } = store.report;
       this.remember({ id, storeId, bootCount, runId, position });
@@ -268,11 +268,11 @@ export class LocalStoreRegistry {
     return store !== null && this.isOwnDeployment(store.report.home);
   }
 
-  private find(id: string, storeId: string): KnownLocalStore | undefined {
+  private find(id: string, storeId: string): WorkerDiskRecord | undefined {
     return this.stores.find((store) => store.id === id && store.storeId === storeId);
   }
 
-  private remember(store: KnownLocalStore): void {
+  private remember(store: WorkerDiskRecord): void {
     const others = this.stores.filter(({ id, storeId }) => id !== store.id || storeId !== store.storeId);
     const surplus = others.filter(({ id }) => id === store.id).slice(0, 1 - storesMax);
     this.stores = [...others.filter((other) => !surplus.includes(other)), store];
@@ -287,12 +287,12 @@ export class LocalStoreRegistry {
  */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {
-    const checked = voters.filter((voter) => arePromisesChecked(workers.get(voter.id), voter));
-    return checked.length >= fenceQuorum(voters.length);
+    const checked = voters.filter((voter) => arePromisedEpochsVerified(workers.get(voter.id), voter));
+    return checked.length >= fenceQuorumSize(voters.length);
   });
 }
 
-function isNewer(store: KnownLocalStore, known: KnownLocalStore): boolean {
+function isNewer(store: WorkerDiskRecord, known: WorkerDiskRecord): boolean {
   if (store.bootCount > known.bootCount) return true;
   return store.runId === known.runId && store.position > known.position;
 }

@@ -191,7 +191,7 @@ export function recordWorkerIdentity(worker: WorkerRecord, storeId: string, boot
 }
 
 /** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */
-export function recordContact(worker: WorkerRecord, via: WorkerId | null, now: number): void {
+export function recordWorkerContact(worker: WorkerRecord, via: WorkerId | null, now: number): void {
   worker.lastSeenAt = Math.max(worker.lastSeenAt, now);
   if (via === null || !worker.connected) worker.via = via;
   worker.liveness = 'alive';
@@ -244,7 +244,7 @@ export function isWorkerUp(worker: WorkerRecord | undefined, identity: ReplicaId
  * Returns whether the epochs that a worker's local store has promised were checked against the ring
  * configuration since the worker started.
  */
-export function arePromisesChecked(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
+export function arePromisedEpochsVerified(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
   return worker?.storeId === storeId && worker.compared;
 }
 
@@ -252,7 +252,7 @@ export function arePromisesChecked(worker: WorkerRecord | undefined, { storeId }
  * Returns whether the worker may be given new replicas or primaries: it is alive, is not being restarted or
  * removed, and has free disk space.
  */
-export function isEligibleForRole(worker: WorkerRecord | undefined): boolean {
+export function canAcceptReplicaRole(worker: WorkerRecord | undefined): boolean {
   if (worker?.liveness !== 'alive') return false;
   return !worker.leaving && !worker.diskFull && worker.expected?.desiredState === 'stay';
 }
@@ -262,7 +262,7 @@ export function isEligibleForRole(worker: WorkerRecord | undefined): boolean {
  * its replicas.
  */
 export function isWorkerStable(worker: WorkerRecord): boolean {
-  return isEligibleForRole(worker) && worker.complete;
+  return canAcceptReplicaRole(worker) && worker.complete;
 }
 
 /**

@@ -6,7 +6,7 @@ import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
 import type { ControllerComponents } from '../controller-components.js';
-import { isBackFromFailure } from '../ring/membership.js';
+import { hasWorkerRecovered } from '../ring/membership.js';
 import {
   recordWorkerIdentity,
   isFromCurrentBoot,
@@ -45,7 +45,7 @@ export class WorkerEventHandler {
 
   private handleContact(workerRecord: WorkerRecord, via: WorkerId | null, now: number): void {
     const { id: worker, deadAt } = workerRecord;
-    const isRecovered = isBackFromFailure(workerRecord, this.components.updater.record);
+    const isRecovered = hasWorkerRecovered(workerRecord, this.components.updater.record);
     this.components.detector.handleContact(workerRecord, via, now);
     if (!isRecovered) return;
     const downMs = Math.round(now - (deadAt ?? now));

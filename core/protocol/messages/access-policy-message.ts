@@ -2,7 +2,7 @@
  * Wire format of the access policy. The operator builds one policy for all workers of a cluster. The body is
  * opaque here and is parsed by the authorizer.
  */
-import { ascii, bytes, positionCodec, struct, type Decoded } from '../wire/wire.js';
+import { ascii, bytes, safeIntegerCodec, struct, type CodecValue } from '../wire/wire.js';
 
 /** Maximum size of a serialized access policy, in bytes. */
 export const maxPolicyBytes = 1024 * 1024;
@@ -12,8 +12,8 @@ export const maxPolicyBytes = 1024 * 1024;
  * whenever the body changes.
  */
 export const serializedPolicyCodec = struct({
-  version: positionCodec,
+  version: safeIntegerCodec,
   hash: ascii(64),
   body: bytes(maxPolicyBytes),
 });
-export type SerializedPolicy = Decoded<typeof serializedPolicyCodec>;
+export type SerializedPolicy = CodecValue<typeof serializedPolicyCodec>;

@@ -6,12 +6,12 @@ import {
   detailTextCodec,
   entryBytesCodec,
   optionalVersionCodec,
-  partitionList,
+  partitionListCodec,
   versionCodec,
 } from '../wire/message-fields.js';
 import type { Entry } from '../wire/entry.js';
-import type { NotApplied, Version } from '../model/operation.js';
-import { list, positionCodec, struct, u32, stringEnum, type Decoded } from '../wire/wire.js';
+import type { NotAppliedOutcome, Version } from '../model/operation.js';
+import { list, safeIntegerCodec, struct, u32, stringEnum, type CodecValue } from '../wire/wire.js';
 
 /** The position of an empty log. */
 export const emptyLogPosition: Version = { epoch: 0, seq: 0 };
@@ -25,7 +25,7 @@ export interface ChangeFeedReadRequest {
   bytesMax: number;
 }
 
-export type ChangesOutcome =
+export type ChangeFeedReadOutcome =
   /** `through` is the position up to which all committed entries have now been returned. */
   | { type: 'found'; entries: readonly Entry[]; through: Version }
   /**
@@ -33,26 +33,26 @@ export type ChangesOutcome =
    * another epoch.
    */
   | { type: 'gone' }
-  | NotApplied;
+  | NotAppliedOutcome;
 
 /** Codec for a request to read changes from several partitions on one worker. */
-export const changesRequestCodec = struct({
-  partitions: partitionList({ epoch: positionCodec, after: optionalVersionCodec }),
+export const changeFeedRequestCodec = struct({
+  partitions: partitionListCodec({ epoch: safeIntegerCodec, after: optionalVersionCodec }),
   bytesMax: u32,
   /** Maximum time to wait for a new entry, in milliseconds. */
   waitMs: u32,
 });
-export type ChangesRequest = Decoded<typeof changesRequestCodec>;
+export type ChangeFeedRequest = CodecValue<typeof changeFeedRequestCodec>;
 
 /** Codec for the response to a changes request. Partitions without changes are omitted. */
-export const changesResponseCodec = struct({
-  parts: partitionList({
+export const changeFeedResponseCodec = struct({
+  parts: partitionListCodec({
     state: stringEnum(['found', 'gone', 'refused']),
     entries: list(entryBytesCodec, 65_536),
     through: versionCodec,
     detail: detailTextCodec,
   }),
-  ringVersion: positionCodec,
+  ringVersion: safeIntegerCodec,
 });
-export type ChangesResponse = Decoded<typeof changesResponseCodec>;
-export type PartitionChanges = ChangesResponse['parts'][number];
+export type ChangeFeedResponse = CodecValue<typeof changeFeedResponseCodec>;
+export type PartitionChanges = ChangeFeedResponse['parts'][number];

@@ -4,9 +4,9 @@
  */
 import { logArchiveCommandCodec, logArchiveReportCodec } from '../../backup/log-archive-message.js';
 import {
-  extendedPauseRequestCodec,
-  cutReportCodec,
-  cutRequestCodec,
+  longWritePauseRequestCodec,
+  consistentCutReportCodec,
+  consistentCutRequestCodec,
 } from '../../backup/consistent-cut-message.js';
 import { restoreReportCodec, restoreRequestCodec } from '../../backup/restore-message.js';
 import { backupCommandCodec, backupReportCodec } from '../../backup/backup-message.js';
@@ -15,12 +15,12 @@ import { maxRecordedDataLosses } from '../../ring/ring-metadata.js';
 import { serializedPolicyCodec } from './access-policy-message.js';
 import { configurationKinds } from '../model/configuration-kind.js';
 import {
-  bootFields,
+  bootIdentityFields,
   bootHistoryCodec,
   identifierCodec,
   maxPartitionsPerMessage,
   messageBytesMax,
-  partitionList,
+  partitionListCodec,
 } from '../wire/message-fields.js';
 import {
   ascii,
@@ -28,18 +28,18 @@ import {
   bytes,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   taggedUnion,
   timeCodec,
   u16,
   u32,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../wire/wire.js';
 
 /** Maximum number of quarantined local stores that a worker reports. The oldest are reported. */
-export const maxReportedQuarantines = 64;
+export const maxReportedQuarantinedStores = 64;
 const identityFields = { id: identifierCodec, storeId: identifierCodec };
 const identity = struct(identityFields);
 
@@ -47,8 +47,8 @@ const identity = struct(identityFields);
 export const ringRecordCodec = struct({
   formatVersion: u16,
   clusterId: identifierCodec,
-  version: positionCodec,
-  epochCounter: positionCodec,
+  version: safeIntegerCodec,
+  epochCounter: safeIntegerCodec,
   partitionCount: u32,
   replicationFactor: u16,
   members: list(
@@ -64,9 +64,9 @@ export const ringRecordCodec = struct({
   ),
   partitions: list(
     struct({
-      epoch: positionCodec,
-      attempt: positionCodec,
-      primary: struct({ ...identityFields, bootCount: positionCodec }),
+      epoch: safeIntegerCodec,
+      attempt: safeIntegerCodec,
+      primary: struct({ ...identityFields, bootCount: safeIntegerCodec }),
       voters: list(identity, 15),
       learners: list(identity, 15),
     }),
@@ -79,9 +79,9 @@ export const ringRecordCodec = struct({
  * leaders of lower epochs. The worker refuses if it has a newer ring configuration than `ringVersion`.
  */
 const fence = struct({
-  requestId: positionCodec,
-  ringVersion: positionCodec,
-  epoch: positionCodec,
+  requestId: safeIntegerCodec,
+  ringVersion: safeIntegerCodec,
+  epoch: safeIntegerCodec,
   partitions: list(u16, maxPartitionsPerMessage),
 });
 
@@ -93,10 +93,10 @@ const fence = struct({
  * if its log has changed since.
  */
 const lead = struct({
-  requestId: positionCodec,
-  epoch: positionCodec,
+  requestId: safeIntegerCodec,
+  epoch: safeIntegerCodec,
   storeId: identifierCodec,
-  items: partitionList({ syncedEpoch: positionCodec, lastSeq: positionCodec, voters: list(identity, 15) }),
+  items: partitionListCodec({ syncedEpoch: safeIntegerCodec, lastSeq: safeIntegerCodec, voters: list(identity, 15) }),
 });
 
 /**
@@ -104,16 +104,16 @@ const lead = struct({
  * release the read leases.
  */
 const pauseWrites = struct({
-  requestId: positionCodec,
-  items: partitionList({ epoch: positionCodec, target: identity }),
+  requestId: safeIntegerCodec,
+  items: partitionListCodec({ epoch: safeIntegerCodec, target: identity }),
 });
 /** Aborts a primary handover and resumes writes. */
-const resumeWrites = struct({ items: partitionList({ epoch: positionCodec }) });
+const resumeWrites = struct({ items: partitionListCodec({ epoch: safeIntegerCodec }) });
 
 const ring = struct({ payload: bytes(messageBytesMax) });
-const probe = struct({ nonce: positionCodec });
+const probe = struct({ nonce: safeIntegerCodec });
 /** Requests the worker's latest ring, for ring recovery. */
-const fetchRing = struct({ requestId: positionCodec });
+const fetchRing = struct({ requestId: safeIntegerCodec });
 /** Requests a full report in the next heartbeat. */
 const reportAll = struct({});
 
@@ -129,7 +129,7 @@ const compared = struct({
   /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
   isOfAnotherCluster: boolean,
   /** Partitions that were reset by an unsafe recovery, each with its last epoch before the reset. */
-  losses: list(struct({ partition: u16, epoch: positionCodec }), maxRecordedDataLosses),
+  losses: list(struct({ partition: u16, epoch: safeIntegerCodec }), maxRecordedDataLosses),
 });
 /**
  * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
@@ -144,7 +144,7 @@ const quarantine = struct({ storeId: identifierCodec, runId: identifierCodec, re
 const remove = struct({
   storeId: identifierCodec,
   runId: identifierCodec,
-  items: partitionList({ epoch: positionCodec }),
+  items: partitionListCodec({ epoch: safeIntegerCodec }),
 });
 
 /**
@@ -159,7 +159,7 @@ const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCo
  * administrator has confirmed the data loss.
  */
 const trustBoots = struct({
-  stores: list(struct({ id: identifierCodec, ...bootFields, position: positionCodec }), 1_024),
+  stores: list(struct({ id: identifierCodec, ...bootIdentityFields, position: safeIntegerCodec }), 1_024),
 });
 
 /** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
@@ -181,45 +181,45 @@ export const controlRequestCodec = taggedUnion({
   remove,
   deleteQuarantined,
   trustBoots,
-  mark: cutRequestCodec,
+  mark: consistentCutRequestCodec,
   restore: restoreRequestCodec,
   backup: struct({ order: backupCommandCodec }),
   /** The access policy. */
   access: serializedPolicyCodec,
   log: struct({ order: logArchiveCommandCodec }),
   keyRestore: struct({ order: keyRestoreCommandCodec }),
-  longHold: extendedPauseRequestCodec,
+  longHold: longWritePauseRequestCodec,
 });
 /** Codec for the payload of a frame from the controller. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
-export type ControlRequest = Decoded<typeof controlRequestCodec>;
+export type ControlRequest = CodecValue<typeof controlRequestCodec>;
 export type ControlRequestOf<T extends ControlRequest['type']> = Extract<ControlRequest, { type: T }>;
 
 /** Codec for the status of one replica in a worker's heartbeat. */
 export const replicaReportCodec = struct({
   partition: u16,
-  promisedEpoch: positionCodec,
-  syncedEpoch: positionCodec,
-  lastSeq: positionCodec,
-  commitSeq: positionCodec,
-  appliedSeq: positionCodec,
+  promisedEpoch: safeIntegerCodec,
+  syncedEpoch: safeIntegerCodec,
+  lastSeq: safeIntegerCodec,
+  commitSeq: safeIntegerCodec,
+  appliedSeq: safeIntegerCodec,
   /** True if the replica is the serving primary, according to the worker's copy of the ring configuration. */
   serving: boolean,
   /**
    * If the replica is a leader, the state of its followers and learners. `caughtUp` means that a follower is
    * synced in the leader's epoch and has only a small lag.
    */
-  followers: list(struct({ ...identityFields, caughtUp: boolean, lag: positionCodec }), 32),
+  followers: list(struct({ ...identityFields, caughtUp: boolean, lag: safeIntegerCodec }), 32),
   /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
   corrupt: boolean,
   /** True if the replica is receiving a snapshot. */
   copying: boolean,
 });
-export type ReplicaReport = Decoded<typeof replicaReportCodec>;
+export type ReplicaReport = CodecValue<typeof replicaReportCodec>;
 
 const heartbeat = struct({
-  ...bootFields,
-  ringVersion: positionCodec,
+  ...bootIdentityFields,
+  ringVersion: safeIntegerCodec,
   /**
    * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
    * previous heartbeat on this connection.
@@ -239,7 +239,7 @@ const heartbeat = struct({
  * heartbeat when it has changed.
  */
 const store = struct({
-  ...bootFields,
+  ...bootIdentityFields,
   /**
    * ID of the deployment (installation) whose controller last verified this worker's data, or '' if none has.
    */
@@ -248,7 +248,7 @@ const store = struct({
    * The write position of the local store. It only increases, so a lower value than previously reported
    * reveals a disk rollback.
    */
-  position: positionCodec,
+  position: safeIntegerCodec,
   /** The most recent boots, ending with the current one. */
   runs: bootHistoryCodec,
   /** True if a controller has verified the local store. */
@@ -259,8 +259,8 @@ const store = struct({
   hasDiskPressure: boolean,
   /** Quarantined local stores in the same data directory, oldest first. */
   quarantined: list(
-    struct({ number: u32, bytes: positionCodec, isRetained: boolean }),
-    maxReportedQuarantines,
+    struct({ number: u32, bytes: safeIntegerCodec, isRetained: boolean }),
+    maxReportedQuarantinedStores,
   ),
 });
 
@@ -269,24 +269,24 @@ const store = struct({
  * state needed for leader selection.
  */
 const fenced = struct({
-  requestId: positionCodec,
-  epoch: positionCodec,
-  ...bootFields,
+  requestId: safeIntegerCodec,
+  epoch: safeIntegerCodec,
+  ...bootIdentityFields,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
   /** The latest boot that this worker has recorded for each local store of each peer. */
-  peerRuns: list(struct({ id: identifierCodec, ...bootFields }), 4_096),
-  items: partitionList({
+  peerRuns: list(struct({ id: identifierCodec, ...bootIdentityFields }), 4_096),
+  items: partitionListCodec({
     /**
      * The highest epoch that the replica has promised. If it is above the requested epoch, the fence
      * request failed for this partition.
      */
-    promisedEpoch: positionCodec,
-    syncedEpoch: positionCodec,
-    lastSeq: positionCodec,
-    commitSeq: positionCodec,
+    promisedEpoch: safeIntegerCodec,
+    syncedEpoch: safeIntegerCodec,
+    lastSeq: safeIntegerCodec,
+    commitSeq: safeIntegerCodec,
     /** The positions that peers have acknowledged as durable. */
-    acks: list(struct({ ...identityFields, epoch: positionCodec, seq: positionCodec }), 32),
+    acks: list(struct({ ...identityFields, epoch: safeIntegerCodec, seq: safeIntegerCodec }), 32),
   }),
 });
 
@@ -295,11 +295,11 @@ const fenced = struct({
  * whenever the controller repeats the `lead` command.
  */
 const leading = struct({
-  requestId: positionCodec,
-  epoch: positionCodec,
+  requestId: safeIntegerCodec,
+  epoch: safeIntegerCodec,
   storeId: identifierCodec,
-  bootCount: positionCodec,
-  items: partitionList({
+  bootCount: safeIntegerCodec,
+  items: partitionListCodec({
     /**
      * Why this replica cannot lead, or '' if it can. After a rejection, the controller must select a leader
      * again.
@@ -311,7 +311,7 @@ const leading = struct({
      * Progress counter that increases with each log segment or snapshot chunk that the leader sends. The
      * controller extends its timeout while the counter increases.
      */
-    progress: positionCodec,
+    progress: safeIntegerCodec,
   }),
 });
 
@@ -320,23 +320,23 @@ const leading = struct({
  * `refused` gives the reason.
  */
 const writesPaused = struct({
-  requestId: positionCodec,
-  items: partitionList({ epoch: positionCodec, lastSeq: positionCodec, refused: ascii(128) }),
+  requestId: safeIntegerCodec,
+  items: partitionListCodec({ epoch: safeIntegerCodec, lastSeq: safeIntegerCodec, refused: ascii(128) }),
 });
 
-const probed = struct({ nonce: positionCodec, storeId: identifierCodec, bootCount: positionCodec });
+const probed = struct({ nonce: safeIntegerCodec, storeId: identifierCodec, bootCount: safeIntegerCodec });
 const ringReply = struct({
-  requestId: positionCodec,
+  requestId: safeIntegerCodec,
   storeId: identifierCodec,
-  highestEpoch: positionCodec,
+  highestEpoch: safeIntegerCodec,
   payload: optional(bytes(messageBytesMax)),
 });
 
 /** Reports the version of the worker's access policy. */
 const access = struct({
   storeId: identifierCodec,
-  bootCount: positionCodec,
-  version: positionCodec,
+  bootCount: safeIntegerCodec,
+  version: safeIntegerCodec,
   hash: ascii(64),
 });
 
@@ -347,7 +347,7 @@ const access = struct({
  */
 const configuration = struct({
   storeId: identifierCodec,
-  bootCount: positionCodec,
+  bootCount: safeIntegerCodec,
   rejected: list(stringEnum(configurationKinds), configurationKinds.length),
 });
 
@@ -367,7 +367,7 @@ export const workerReportCodec = taggedUnion({
   ringReply,
   relayed,
   store,
-  mark: cutReportCodec,
+  mark: consistentCutReportCodec,
   restore: restoreReportCodec,
   backup: struct({ report: backupReportCodec }),
   access,
@@ -377,5 +377,5 @@ export const workerReportCodec = taggedUnion({
 });
 /** Codec for the payload of a frame from a worker to the controller. */
 export const workerReportFrameCodec = list(workerReportCodec, 65_536);
-export type WorkerReport = Decoded<typeof workerReportCodec>;
+export type WorkerReport = CodecValue<typeof workerReportCodec>;
 export type WorkerReportOf<T extends WorkerReport['type']> = Extract<WorkerReport, { type: T }>;

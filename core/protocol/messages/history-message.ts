@@ -7,27 +7,27 @@ import {
   entryBytesCodec,
   keyCodec,
   optionalVersionCodec,
-  partitionCodec,
+  partitionNumberCodec,
   shortTextCodec,
   versionCodec,
 } from '../wire/message-fields.js';
 import type { Entry } from '../wire/entry.js';
-import type { NotApplied } from '../model/operation.js';
-import { boolean, list, positionCodec, struct, u32, stringEnum, type Decoded } from '../wire/wire.js';
+import type { NotAppliedOutcome } from '../model/operation.js';
+import { boolean, list, safeIntegerCodec, struct, u32, stringEnum, type CodecValue } from '../wire/wire.js';
 
 /** A request for the committed entries from `fromSeq` through `throughSeq`, or through the latest one. */
-export interface LogRangeRead {
+export interface LogRangeReadRequest {
   fromSeq: number;
   throughSeq: number;
   bytesMax: number;
 }
 
-export type LogRangeOutcome =
+export type LogRangeReadOutcome =
   /**
    * `entries` is the first part of the requested range, limited to `bytesMax` bytes. The replica's log covers
    * the positions in (`baseSeq`, `lastSeq`].
    */
-  { type: 'found'; entries: readonly Entry[]; baseSeq: number; lastSeq: number } | NotApplied;
+  { type: 'found'; entries: readonly Entry[]; baseSeq: number; lastSeq: number } | NotAppliedOutcome;
 
 const changesMax = 1_000;
 
@@ -42,22 +42,22 @@ const change = struct({
   value: entryBytesCodec,
 });
 /** One version of a key in its history. */
-export type HistoricalVersion = Decoded<typeof change>;
+export type HistoricalVersion = CodecValue<typeof change>;
 
 export const historyRequestCodec = struct({
-  partition: partitionCodec,
-  epoch: positionCodec,
+  partition: partitionNumberCodec,
+  epoch: safeIntegerCodec,
   key: keyCodec,
   /** If set, only this version of the key is returned. */
   version: optionalVersionCodec,
   /**
    * Only versions at or before this log position are returned. 0 means no limit. Ignored if `version` is set.
    */
-  throughSeq: positionCodec,
+  throughSeq: safeIntegerCodec,
   limit: u32,
   hasValues: boolean,
 });
-export type HistoryRequest = Decoded<typeof historyRequestCodec>;
+export type HistoryRequest = CodecValue<typeof historyRequestCodec>;
 
 export const historyResponseCodec = struct({
   /** `gone` means that this replica has compacted the requested part of the log. */
@@ -68,13 +68,13 @@ export const historyResponseCodec = struct({
    * The log position to send as `throughSeq` to fetch the next page of older versions, or 0 if this replica
    * has no older ones.
    */
-  nextSeq: positionCodec,
+  nextSeq: safeIntegerCodec,
   detail: detailTextCodec,
 });
-export type HistoryResponse = Decoded<typeof historyResponseCodec>;
+export type HistoryResponse = CodecValue<typeof historyResponseCodec>;
 
 /** A history request from a client, before it is routed to a partition. */
 export type HistoryQuery = Omit<HistoryRequest, 'partition' | 'epoch'>;
 
 export type HistoryResult =
-  { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number } | { type: 'gone' } | NotApplied;
+  { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number } | { type: 'gone' } | NotAppliedOutcome;

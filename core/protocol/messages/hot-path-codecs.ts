@@ -21,13 +21,13 @@ import type { PeerMessageOf } from './peer-message.js';
 import {
   boolean,
   getBoolean,
-  getPosition,
-  getTime,
-  positionCodec,
-  putCount,
-  putPartition,
-  putPosition,
-  putTime,
+  readSafeInteger,
+  readTimestamp,
+  safeIntegerCodec,
+  writeUint32Count,
+  writePartitionNumber,
+  writeSafeInteger,
+  writeTimestamp,
   timeCodec,
   u16,
   u32,
@@ -37,21 +37,21 @@ import {
   type Writer,
 } from '../wire/wire.js';
 
-/** Size of the fixed fields that precede the entries of an `appendCodec`. */
+/** Size of the fixed fields that precede the entries of an `appendEntriesCodec`. */
 const appendHeadBytes = 2 + 5 * 8 + 8 + 1;
 
-export const appendCodec: Codec<PeerMessageOf<'append'>> = {
+export const appendEntriesCodec: Codec<PeerMessageOf<'append'>> = {
   write(writer, message) {
     const { entries } = message;
     const view = writer.reserve(appendHeadBytes);
     const { at } = writer;
-    putPartition(view, at, message.partition);
-    putPosition(view, at + 2, message.epoch);
-    putPosition(view, at + 10, message.previousSeq);
-    putPosition(view, at + 18, message.commitSeq);
-    putPosition(view, at + 26, message.allSeq);
-    putPosition(view, at + 34, message.round);
-    putTime(view, at + 42, message.sentAt);
+    writePartitionNumber(view, at, message.partition);
+    writeSafeInteger(view, at + 2, message.epoch);
+    writeSafeInteger(view, at + 10, message.previousSeq);
+    writeSafeInteger(view, at + 18, message.commitSeq);
+    writeSafeInteger(view, at + 26, message.allSeq);
+    writeSafeInteger(view, at + 34, message.round);
+    writeTimestamp(view, at + 42, message.sentAt);
     view.setUint8(at + 50, message.wantsLease ? 1 : 0);
     writer.at = at + appendHeadBytes;
     if (entries.length > maxEntriesPerMessage)
@@ -65,12 +65,12 @@ export const appendCodec: Codec<PeerMessageOf<'append'>> = {
     return {
       type: 'append',
       partition: view.getUint16(at),
-      epoch: getPosition(view, at + 2),
-      previousSeq: getPosition(view, at + 10),
-      commitSeq: getPosition(view, at + 18),
-      allSeq: getPosition(view, at + 26),
-      round: getPosition(view, at + 34),
-      sentAt: getTime(view, at + 42),
+      epoch: readSafeInteger(view, at + 2),
+      previousSeq: readSafeInteger(view, at + 10),
+      commitSeq: readSafeInteger(view, at + 18),
+      allSeq: readSafeInteger(view, at + 26),
+      round: readSafeInteger(view, at + 34),
+      sentAt: readTimestamp(view, at + 42),
       wantsLease: getBoolean(view, at + 50),
       entries: readEntries(reader),
     };
@@ -88,16 +88,16 @@ function readEntries(reader: Reader): Uint8Array[] {
 
 const ackBytes = 2 + 8 + 8 + 8 + 4 + 8;
 
-export const ackCodec: Codec<PeerMessageOf<'ack'>> = {
+export const appendAckCodec: Codec<PeerMessageOf<'ack'>> = {
   write(writer, message) {
     const view = writer.reserve(ackBytes);
     const { at } = writer;
-    putPartition(view, at, message.partition);
-    putPosition(view, at + 2, message.epoch);
-    putPosition(view, at + 10, message.round);
-    putTime(view, at + 18, message.sentAt);
-    putCount(view, at + 26, message.leaseMs);
-    putPosition(view, at + 30, message.durableSeq);
+    writePartitionNumber(view, at, message.partition);
+    writeSafeInteger(view, at + 2, message.epoch);
+    writeSafeInteger(view, at + 10, message.round);
+    writeTimestamp(view, at + 18, message.sentAt);
+    writeUint32Count(view, at + 26, message.leaseMs);
+    writeSafeInteger(view, at + 30, message.durableSeq);
     writer.at = at + ackBytes;
   },
   read(reader) {
@@ -106,11 +106,11 @@ export const ackCodec: Codec<PeerMessageOf<'ack'>> = {
     return {
       type: 'ack',
       partition: view.getUint16(at),
-      epoch: getPosition(view, at + 2),
-      round: getPosition(view, at + 10),
-      sentAt: getTime(view, at + 18),
+      epoch: readSafeInteger(view, at + 2),
+      round: readSafeInteger(view, at + 10),
+      sentAt: readTimestamp(view, at + 18),
       leaseMs: view.getUint32(at + 26),
-      durableSeq: getPosition(view, at + 30),
+      durableSeq: readSafeInteger(view, at + 30),
     };
   },
 };
@@ -123,9 +123,9 @@ function writeForwardHead(
   { id, partition, epoch }: { id: number; partition: number; epoch: number },
 ): void {
   const view = writer.reserve(forwardHeadBytes);
-  putPosition(view, writer.at, id);
-  putPartition(view, writer.at + 8, partition);
-  putPosition(view, writer.at + 10, epoch);
+  writeSafeInteger(view, writer.at, id);
+  writePartitionNumber(view, writer.at + 8, partition);
+  writeSafeInteger(view, writer.at + 10, epoch);
   writer.at += forwardHeadBytes;
 }
 
@@ -142,9 +142,9 @@ export const forwardWriteCodec: Codec<PeerMessageOf<'forwardWrite'>> = {
   },
   read: (reader) => ({
     type: 'forwardWrite',
-    id: positionCodec.read(reader),
+    id: safeIntegerCodec.read(reader),
     partition: u16.read(reader),
-    epoch: positionCodec.read(reader),
+    epoch: safeIntegerCodec.read(reader),
     kind: operationKindCodec.read(reader),
     key: keyCodec.read(reader),
     value: entryBytesCodec.read(reader),
@@ -166,9 +166,9 @@ export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
   },
   read: (reader) => ({
     type: 'forwardRead',
-    id: positionCodec.read(reader),
+    id: safeIntegerCodec.read(reader),
     partition: u16.read(reader),
-    epoch: positionCodec.read(reader),
+    epoch: safeIntegerCodec.read(reader),
     key: keyCodec.read(reader),
     consistency: consistencyCodec.read(reader),
     minVersion: optionalVersionCodec.read(reader),
@@ -182,21 +182,21 @@ const writeReplyFixedBytes = 1 + 1 + 2 + 8;
 
 export const writeReplyCodec: Codec<PeerMessageOf<'writeReply'>> = {
   write(writer, message) {
-    positionCodec.write(writer, message.id);
+    safeIntegerCodec.write(writer, message.id);
     writeResultCodec.write(writer, message.result);
     writeVersion(writer, message.version);
     const view = writer.reserve(writeReplyFixedBytes);
     const { at } = writer;
     view.setUint8(at, message.created ? 1 : 0);
     view.setUint8(at + 1, message.replayed ? 1 : 0);
-    putPartition(view, at + 2, message.acks);
-    putPosition(view, at + 4, message.ringVersion);
+    writePartitionNumber(view, at + 2, message.acks);
+    writeSafeInteger(view, at + 4, message.ringVersion);
     writer.at = at + writeReplyFixedBytes;
     notAppliedReasonCodec.write(writer, message.reason);
     detailTextCodec.write(writer, message.detail);
   },
   read(reader) {
-    const id = positionCodec.read(reader);
+    const id = safeIntegerCodec.read(reader);
     const result = writeResultCodec.read(reader);
     const found = readVersion(reader);
     const at = reader.skip(writeReplyFixedBytes);
@@ -209,7 +209,7 @@ export const writeReplyCodec: Codec<PeerMessageOf<'writeReply'>> = {
       created: getBoolean(view, at),
       replayed: getBoolean(view, at + 1),
       acks: view.getUint16(at + 2),
-      ringVersion: getPosition(view, at + 4),
+      ringVersion: readSafeInteger(view, at + 4),
       reason: notAppliedReasonCodec.read(reader),
       detail: detailTextCodec.read(reader),
     };
@@ -218,7 +218,7 @@ export const writeReplyCodec: Codec<PeerMessageOf<'writeReply'>> = {
 
 export const readReplyCodec: Codec<PeerMessageOf<'readReply'>> = {
   write(writer, message) {
-    positionCodec.write(writer, message.id);
+    safeIntegerCodec.write(writer, message.id);
     readResultCodec.write(writer, message.result);
     writeVersion(writer, message.version);
     shortTextCodec.write(writer, message.contentType);
@@ -226,20 +226,20 @@ export const readReplyCodec: Codec<PeerMessageOf<'readReply'>> = {
     u32.write(writer, message.valueBytes);
     boolean.write(writer, message.staleMs !== null);
     if (message.staleMs !== null) timeCodec.write(writer, message.staleMs);
-    positionCodec.write(writer, message.ringVersion);
+    safeIntegerCodec.write(writer, message.ringVersion);
     notAppliedReasonCodec.write(writer, message.reason);
     detailTextCodec.write(writer, message.detail);
   },
   read: (reader) => ({
     type: 'readReply',
-    id: positionCodec.read(reader),
+    id: safeIntegerCodec.read(reader),
     result: readResultCodec.read(reader),
     version: readVersion(reader),
     contentType: shortTextCodec.read(reader),
     value: entryBytesCodec.read(reader),
     valueBytes: u32.read(reader),
     staleMs: boolean.read(reader) ? timeCodec.read(reader) : null,
-    ringVersion: positionCodec.read(reader),
+    ringVersion: safeIntegerCodec.read(reader),
     reason: notAppliedReasonCodec.read(reader),
     detail: detailTextCodec.read(reader),
   }),
@@ -255,8 +255,8 @@ function writeVersion(writer: Writer, found: OptionalVersion): void {
   view.setUint8(at, found === null ? 0 : 1);
   writer.at = at + 1;
   if (found === null) return;
-  putPosition(view, at + 1, found.epoch);
-  putPosition(view, at + 9, found.seq);
+  writeSafeInteger(view, at + 1, found.epoch);
+  writeSafeInteger(view, at + 9, found.seq);
   writer.at = at + 1 + versionBytes;
 }
 
@@ -264,7 +264,7 @@ function readVersion(reader: Reader): OptionalVersion {
   const { view } = reader;
   if (!getBoolean(view, reader.skip(1))) return null;
   const at = reader.skip(versionBytes);
-  return { epoch: getPosition(view, at), seq: getPosition(view, at + 8) };
+  return { epoch: readSafeInteger(view, at), seq: readSafeInteger(view, at + 8) };
 }
 
 type Precondition = PeerMessageOf<'forwardWrite'>['precondition'];

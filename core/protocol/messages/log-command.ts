@@ -13,7 +13,7 @@ export interface EpochStart {
 }
 
 /** The latest boot that this worker has seen for one local store of a peer. */
-export interface PeerBoot {
+export interface PeerBootRecord {
   id: WorkerId;
   storeId: LocalStoreId;
   bootCount: number;
@@ -25,7 +25,7 @@ export interface PeerBoot {
 export interface BootRecord {
   bootCount: number;
   runId: string;
-  /** The write position of the local store when the process started. See `Log.position`. */
+  /** The write position of the local store when the process started. See `ReplicationLogStore.position`. */
   startPosition: number;
 }
 
@@ -37,7 +37,7 @@ export interface AcknowledgedPosition {
   seq: number;
 }
 
-export type LogCommand =
+export type LogWriterCommand =
   /** Promises an epoch, and creates the replica if it does not exist. Rejected below the current promise. */
   | { type: 'promise'; partition: number; epoch: number }
   /**
@@ -80,14 +80,14 @@ export type LogCommand =
   | { type: 'loseLog'; partition: number }
   /** Stores the latest ring configuration in its binary encoding. */
   | { type: 'ring'; version: number; bytes: Uint8Array }
-  | { type: 'peerRun'; run: PeerBoot }
+  | { type: 'peerRun'; run: PeerBootRecord }
   /** Records the longest read lease duration ever used. */
   | { type: 'lease'; leaseMs: number }
   /** Records that a controller has verified the local store. `home` is the ID of the current deployment. */
   | { type: 'home'; home: string };
 
 /** The result of a log command. `refused` means that a check inside the transaction failed. */
-export type LogResult =
+export type LogWriterResult =
   | { status: 'done' }
   | { status: 'refused'; reason: string }
   /** Nothing was written, because the disk is full or another process has locked the file. */
@@ -138,6 +138,6 @@ export interface RecoveredLocalStore {
   home: string;
   /** The most recent boots, ending with the current one. */
   runs: BootRecord[];
-  peerRuns: PeerBoot[];
+  peerRuns: PeerBootRecord[];
   replicas: RecoveredReplica[];
 }

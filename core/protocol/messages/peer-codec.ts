@@ -8,8 +8,8 @@ import { list, taggedUnion, type Codec } from '../wire/wire.js';
 
 export const peerMessageCodec: Codec<PeerMessage> = taggedUnion({
   ...peerMessageCodecs,
-  append: hot.appendCodec,
-  ack: hot.ackCodec,
+  append: hot.appendEntriesCodec,
+  ack: hot.appendAckCodec,
   forwardWrite: hot.forwardWriteCodec,
   writeReply: hot.writeReplyCodec,
   forwardRead: hot.forwardReadCodec,

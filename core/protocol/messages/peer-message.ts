@@ -13,11 +13,11 @@ import {
   notAppliedReasonCodec,
   operationKindCodec,
   optionalVersionCodec,
-  partitionCodec,
+  partitionNumberCodec,
   preconditionCodec,
   readResultCodec,
   shortTextCodec,
-  bootFields,
+  bootIdentityFields,
   bootHistoryCodec,
   writeResultCodec,
 } from '../wire/message-fields.js';
@@ -25,21 +25,21 @@ import {
   boolean,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   taggedUnion,
   timeCodec,
   u16,
   u32,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../wire/wire.js';
 
 /** The partition that a message concerns, and the epoch in which it is sent. */
-const partitionEpoch = { partition: partitionCodec, epoch: positionCodec };
+const partitionEpoch = { partition: partitionNumberCodec, epoch: safeIntegerCodec };
 /** The fields that identify one snapshot transfer. */
-const snapshotId = { ...partitionEpoch, number: positionCodec };
-export const epochStartsCodec = list(struct({ epoch: positionCodec, firstSeq: positionCodec }), 4_096);
+const snapshotId = { ...partitionEpoch, number: safeIntegerCodec };
+export const epochStartsCodec = list(struct({ epoch: safeIntegerCodec, firstSeq: safeIntegerCodec }), 4_096);
 
 /**
  * Leader to follower or learner: new entries, the commit position and a read lease request. It may contain no
@@ -48,18 +48,18 @@ export const epochStartsCodec = list(struct({ epoch: positionCodec, firstSeq: po
 const append = struct({
   ...partitionEpoch,
   /** The position that precedes the first entry. */
-  previousSeq: positionCodec,
-  commitSeq: positionCodec,
+  previousSeq: safeIntegerCodec,
+  commitSeq: safeIntegerCodec,
   /**
    * The log position that all voters and learners have reached. No replica will request earlier entries
    * again.
    */
-  allSeq: positionCodec,
+  allSeq: safeIntegerCodec,
   /**
    * The replication round: the number of `append` messages that this leader has sent for this partition. The
    * acknowledgement echoes it together with `sentAt`.
    */
-  round: positionCodec,
+  round: safeIntegerCodec,
   sentAt: timeCodec,
   /**
    * True if the leader requests a read lease. Always false after it has released its leases in this epoch.
@@ -74,14 +74,14 @@ const append = struct({
  */
 const ack = struct({
   ...partitionEpoch,
-  round: positionCodec,
+  round: safeIntegerCodec,
   sentAt: timeCodec,
   /**
    * Duration of the granted read lease in milliseconds, or 0 for none. The grantor starts counting no earlier
    * than its receipt of the request.
    */
   leaseMs: u32,
-  durableSeq: positionCodec,
+  durableSeq: safeIntegerCodec,
 });
 
 /**
@@ -92,10 +92,10 @@ const ack = struct({
  */
 const refusal = struct({
   ...partitionEpoch,
-  round: positionCodec,
+  round: safeIntegerCodec,
   reason: stringEnum(['promised', 'gap', 'busy']),
-  promisedEpoch: positionCodec,
-  lastSeq: positionCodec,
+  promisedEpoch: safeIntegerCodec,
+  lastSeq: safeIntegerCodec,
 });
 
 /**
@@ -104,19 +104,19 @@ const refusal = struct({
  */
 const report = struct({
   ...partitionEpoch,
-  syncedEpoch: positionCodec,
+  syncedEpoch: safeIntegerCodec,
   epochStarts: epochStartsCodec,
   /** The log starts after this position. Earlier entries are in the table. */
-  baseSeq: positionCodec,
-  lastSeq: positionCodec,
-  appliedSeq: positionCodec,
+  baseSeq: safeIntegerCodec,
+  lastSeq: safeIntegerCodec,
+  appliedSeq: safeIntegerCodec,
   /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
   wantsSnapshot: boolean,
   /**
    * A snapshot that the sender has received completely and stored durably, but not installed yet, because it
    * needs the log entries that follow it.
    */
-  staged: optional(struct({ number: positionCodec, atSeq: positionCodec })),
+  staged: optional(struct({ number: safeIntegerCodec, atSeq: safeIntegerCodec })),
 });
 
 /**
@@ -128,12 +128,12 @@ const report = struct({
  */
 const sync = struct({
   ...partitionEpoch,
-  cutTo: positionCodec,
-  previousSeq: positionCodec,
+  cutTo: safeIntegerCodec,
+  previousSeq: safeIntegerCodec,
   entries: list(entryBytesCodec, maxEntriesPerMessage),
   last: boolean,
   epochStarts: epochStartsCodec,
-  snapshotNumber: positionCodec,
+  snapshotNumber: safeIntegerCodec,
 });
 
 const releaseLeases = struct(partitionEpoch);
@@ -141,17 +141,17 @@ const releaseLeases = struct(partitionEpoch);
  * Request from a replica that is about to be deleted. It asks the primary how far their logs match, so that
  * the deletion cannot lose committed entries.
  */
-const leftOut = struct({ ...partitionEpoch, epochStarts: epochStartsCodec, lastSeq: positionCodec });
+const leftOut = struct({ ...partitionEpoch, epochStarts: epochStartsCodec, lastSeq: safeIntegerCodec });
 /**
  * The leader's response to a replica whose log ends at `lastSeq`: both logs are identical up to `throughSeq`.
  */
-const shared = struct({ ...partitionEpoch, lastSeq: positionCodec, throughSeq: positionCodec });
+const shared = struct({ ...partitionEpoch, lastSeq: safeIntegerCodec, throughSeq: safeIntegerCodec });
 
 /**
  * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
  * in sync.
  */
-const snapshotOffer = struct({ ...snapshotId, atSeq: positionCodec });
+const snapshotOffer = struct({ ...snapshotId, atSeq: safeIntegerCodec });
 const snapshotPull = struct({ ...snapshotId, chunk: u32 });
 const snapshotChunk = struct({ ...snapshotId, chunk: u32, last: boolean, rows: entryBytesCodec });
 /** Aborts a snapshot transfer. The receiver must request a new one. */
@@ -162,7 +162,7 @@ const snapshotEnd = struct(snapshotId);
  * routing.
  */
 const forwardWrite = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   ...partitionEpoch,
   kind: operationKindCodec,
   key: keyCodec,
@@ -173,7 +173,7 @@ const forwardWrite = struct({
   deadlineMs: u32,
 });
 const forwardRead = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   ...partitionEpoch,
   key: keyCodec,
   consistency: consistencyCodec,
@@ -184,29 +184,29 @@ const forwardRead = struct({
 
 const notApplied = { reason: notAppliedReasonCodec, detail: detailTextCodec };
 const writeReply = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   result: writeResultCodec,
   version: optionalVersionCodec,
   created: boolean,
   replayed: boolean,
   acks: u16,
   /** The responder's ring version. A requester with an older ring waits for this version. */
-  ringVersion: positionCodec,
+  ringVersion: safeIntegerCodec,
   ...notApplied,
 });
 /** The response to a forwarded transaction. `body` is its encoded result. */
 const transactionReply = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   result: writeResultCodec,
   version: optionalVersionCodec,
   replayed: boolean,
   acks: u16,
-  ringVersion: positionCodec,
+  ringVersion: safeIntegerCodec,
   ...notApplied,
   body: entryBytesCodec,
 });
 const readReply = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   result: readResultCodec,
   version: optionalVersionCodec,
   contentType: shortTextCodec,
@@ -214,7 +214,7 @@ const readReply = struct({
   /** Size of the value, which is omitted for a `headOnly` read. */
   valueBytes: u32,
   staleMs: optional(timeCodec),
-  ringVersion: positionCodec,
+  ringVersion: safeIntegerCodec,
   ...notApplied,
 });
 
@@ -222,9 +222,9 @@ const readReply = struct({
  * Message that tells a peer the last of its boots (process starts) that the sender knows. If the peer has no
  * record of that boot, its disk was rolled back.
  */
-const remembered = struct(bootFields);
+const remembered = struct(bootIdentityFields);
 /** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
-const lostEntries = struct({ ...partitionEpoch, seq: positionCodec });
+const lostEntries = struct({ ...partitionEpoch, seq: safeIntegerCodec });
 
 /** A message relayed to or from a worker that the controller cannot reach directly. */
 const relay = struct({
@@ -243,7 +243,7 @@ const disk = struct({ full: boolean });
  * The W3C `traceparent` of the subsequent `forwardWrite` with this ID. Sent only between workers that have
  * tracing enabled.
  */
-const trace = struct({ id: positionCodec, traceparent: shortTextCodec });
+const trace = struct({ id: safeIntegerCodec, traceparent: shortTextCodec });
 
 /**
  * Reports the sender's recent boots (process starts) and disk write position, so that the receiver can detect
@@ -252,7 +252,7 @@ const trace = struct({ id: positionCodec, traceparent: shortTextCodec });
 const ownStore = struct({
   storeId: identifierCodec,
   runId: identifierCodec,
-  position: positionCodec,
+  position: safeIntegerCodec,
   runs: bootHistoryCodec,
 });
 /**
@@ -266,13 +266,13 @@ const compared = struct({ storeId: identifierCodec, runId: identifierCodec, dist
  * decodes `body`.
  */
 const rpcRequest = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   kind: shortTextCodec,
   body: entryBytesCodec,
   deadlineMs: u32,
 });
 const rpcResponse = struct({
-  id: positionCodec,
+  id: safeIntegerCodec,
   result: stringEnum(['answered', 'unknownKind', 'overloaded']),
   body: entryBytesCodec,
 });
@@ -281,12 +281,12 @@ const rpcResponse = struct({
  * The version of the sender's access policy, or 0 if it has none. A receiver with a newer policy responds
  * with it.
  */
-const accessVersion = struct({ version: positionCodec });
+const accessVersion = struct({ version: safeIntegerCodec });
 
 /** Keepalive. Sent on an idle connection, so that the absence of messages indicates a failure. */
 const alive = struct({});
 /** The sender's ring version. A receiver with a newer ring responds with it. */
-const ringVersion = struct({ version: positionCodec });
+const ringVersion = struct({ version: safeIntegerCodec });
 const ring = struct({ payload: entryBytesCodec });
 
 /** The codec of each peer message kind. Kinds are numbered by position, so add new ones at the end. */
@@ -326,7 +326,7 @@ export const peerMessageCodecs = {
 
 /** The reference codec for all peer messages. The hand-written codecs are tested against it. */
 export const referenceMessageCodec = taggedUnion(peerMessageCodecs);
-export type PeerMessage = Decoded<typeof referenceMessageCodec>;
+export type PeerMessage = CodecValue<typeof referenceMessageCodec>;
 export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
 /**
@@ -338,11 +338,11 @@ export const helloCodec = struct({
   role: stringEnum(['worker', 'controller']),
   clusterId: identifierCodec,
   id: identifierCodec,
-  ...bootFields,
+  ...bootIdentityFields,
   /** Process ID, for diagnostics. 0 if it would be meaningless to other processes. */
   pid: u32,
   /** The latest boot of the other side that the sender has recorded, if any. */
-  seen: optional(struct(bootFields)),
+  seen: optional(struct(bootIdentityFields)),
 });
-export type Hello = Decoded<typeof helloCodec>;
+export type HandshakeHello = CodecValue<typeof helloCodec>;
 export const protocolVersion = 1;

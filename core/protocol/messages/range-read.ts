@@ -8,21 +8,21 @@ import {
   entryBytesCodec,
   notAppliedReasonCodec,
   optionalVersionCodec,
-  partitionList,
+  partitionListCodec,
   shortTextCodec,
 } from '../wire/message-fields.js';
-import { endOfPrefix, positionAfterKey, type KeyRange } from '../model/key-range.js';
-import type { Consistency, NotApplied, Version } from '../model/operation.js';
+import { prefixUpperBound, rangeBoundAfterKey, type KeyRange } from '../model/key-range.js';
+import type { Consistency, NotAppliedOutcome, Version } from '../model/operation.js';
 import {
   boolean,
   bytes,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   u32,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../wire/wire.js';
 
 /**
@@ -32,7 +32,7 @@ import {
 export type RangeProjection = 'keys' | 'values' | 'count';
 
 /** A range read on one partition. */
-export interface RangeRead {
+export interface PartitionRangeRead {
   range: KeyRange;
   wanted: RangeProjection;
   isReverse: boolean;
@@ -70,13 +70,13 @@ export interface RangeChunk {
   next: Uint8Array | null;
 }
 
-export type RangeOutcome = ({ type: 'found' } & RangeChunk) | NotApplied;
+export type RangeReadOutcome = ({ type: 'found' } & RangeChunk) | NotAppliedOutcome;
 
 /**
  * The result of reading a key range from the on-disk table, which excludes log entries that have not been
  * applied yet.
  */
-export interface TableRange extends RangeChunk {
+export interface TableRangeResult extends RangeChunk {
   /** The rows reflect exactly the log entries up to this position. */
   appliedSeq: number;
 }
@@ -84,9 +84,9 @@ export interface TableRange extends RangeChunk {
 /**
  * Returns the range bound at which a listing resumes after this row, or null if no key can follow the row.
  */
-export function resumePositionAfter({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
+export function resumeBoundAfterRow({ key, version }: RangeRow, isReverse: boolean): Uint8Array | null {
   if (isReverse) return key;
-  return version === null ? endOfPrefix(key) : positionAfterKey(key);
+  return version === null ? prefixUpperBound(key) : rangeBoundAfterKey(key);
 }
 
 /**
@@ -108,18 +108,18 @@ export function truncateRangeChunk(
   }
   const last = part.rows[length - 1];
   if (length === part.rows.length || last === undefined) return part;
-  return { ...part, rows: part.rows.slice(0, length), next: resumePositionAfter(last, isReverse) };
+  return { ...part, rows: part.rows.slice(0, length), next: resumeBoundAfterRow(last, isReverse) };
 }
 
-/** Maximum length of a range bound, in bytes: the longest key plus one byte (see `positionAfterKey`). */
+/** Maximum length of a range bound, in bytes: the longest key plus one byte (see `rangeBoundAfterKey`). */
 export const maxRangeBoundBytes = 1_025;
-export const delimiterBytesMax = 255;
+export const maxDelimiterBytes = 255;
 const boundCodec = bytes(maxRangeBoundBytes);
 const rowsMax = 65_536;
 
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeRequestCodec = struct({
-  partitions: partitionList({ epoch: positionCodec }),
+  partitions: partitionListCodec({ epoch: safeIntegerCodec }),
   start: boundCodec,
   end: optional(boundCodec),
   wanted: stringEnum(['keys', 'values', 'count']),
@@ -130,9 +130,9 @@ export const rangeRequestCodec = struct({
   consistency: consistencyCodec,
   /** The common prefix and the level separator. An empty delimiter requests a flat listing. */
   prefix: boundCodec,
-  delimiter: bytes(delimiterBytesMax),
+  delimiter: bytes(maxDelimiterBytes),
 });
-export type RangeRequest = Decoded<typeof rangeRequestCodec>;
+export type RangeRequest = CodecValue<typeof rangeRequestCodec>;
 
 export const rangeResponseCodec = struct({
   rows: list(
@@ -144,11 +144,11 @@ export const rangeResponseCodec = struct({
     }),
     rowsMax,
   ),
-  count: positionCodec,
+  count: safeIntegerCodec,
   next: optional(boundCodec),
   /** Partitions that could not be read and are missing from the result. */
-  refused: partitionList({ reason: notAppliedReasonCodec, detail: detailTextCodec }),
+  refused: partitionListCodec({ reason: notAppliedReasonCodec, detail: detailTextCodec }),
   /** The responder's ring version. */
-  ringVersion: positionCodec,
+  ringVersion: safeIntegerCodec,
 });
-export type RangeResponse = Decoded<typeof rangeResponseCodec>;
+export type RangeResponse = CodecValue<typeof rangeResponseCodec>;

@@ -1,5 +1,5 @@
 /** Detects a stale disk by comparing the boot history of a local store with its last known state. */
-import type { PeerBoot, BootRecord } from '../messages/log-command.js';
+import type { PeerBootRecord, BootRecord } from '../messages/log-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
@@ -9,7 +9,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
  * A prefix is used because a released message format cannot gain a field. Controllers of release 0.2.0 give
  * it no special meaning.
  */
-export const retiringPrefix = 'retiring: ';
+export const retiringStoreReasonPrefix = 'retiring: ';
 
 /** The last known state of a local store: its latest boot and its durable position. */
 export interface LastKnownBoot {
@@ -38,7 +38,7 @@ export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRec
  * Returns whether a boot is consistent with a boot history: it is listed, or predates the oldest listed boot.
  */
 export function isBootInHistory(
-  run: Pick<PeerBoot, 'bootCount' | 'runId'>,
+  run: Pick<PeerBootRecord, 'bootCount' | 'runId'>,
   runs: readonly BootRecord[],
 ): boolean {
   const { bootCount, runId } = run;

@@ -43,9 +43,9 @@ export function isInternalKey(key: string): boolean {
  * Returns the data key that an internal key belongs to and shares a partition with. A data key is returned
  * unchanged.
  */
-export function dataKeyOf(name: Uint8Array): Uint8Array {
+export function internalKeyToDataKey(name: Uint8Array): Uint8Array {
   if (name[0] !== 0) return name;
-  return dataKeyOf(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
+  return internalKeyToDataKey(name.subarray(name[1] === byDeadline ? 2 + digits : 2));
 }
 
 /** Returns an internal key: a zero byte, the `kind` byte, the ASCII `text` and `key`. */
@@ -71,7 +71,7 @@ export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
  * An internal key that never exists, so deleting it is a no-op. Every log entry needs at least one change,
  * and an entry that only records the current time uses this deletion.
  */
-export const logClockKey = expiryIndexKey(0, new Uint8Array(0));
+export const clockTickPlaceholderKey = expiryIndexKey(0, new Uint8Array(0));
 
 /** Splits an expiry index key (see `expiryIndexKey`) into the expiry time and the key that expires. */
 export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8Array } {

@@ -26,7 +26,7 @@ const scopeLength = scopedPrefix.length + hashLength;
  * Returns the ID of a write's idempotency record. It consists of a hash of the idempotency key and data key,
  * followed by a hash of the rest of the request.
  */
-export function scopedRecordId(operation: WriteOperation, hash: HashFunction): string {
+export function buildIdempotencyRecordId(operation: WriteOperation, hash: HashFunction): string {
   const { idempotencyKey, key, type, precondition, contentType, value } = operation;
   const versions = precondition.versions?.map(({ epoch, seq }) => `${epoch}-${seq}`).join() ?? '*';
   // Only the last input of each hash can contain a line feed, so the encoding is unambiguous.
@@ -39,14 +39,14 @@ export function scopedRecordId(operation: WriteOperation, hash: HashFunction): s
  * Returns whether the ID of an idempotency record is specific to one data key, as opposed to shared by the
  * whole partition.
  */
-export function isScopedRecordId(recordId: string): boolean {
+export function isPerKeyIdempotencyId(recordId: string): boolean {
   return recordId.startsWith(scopedPrefix);
 }
 
 /**
- * Returns the lookup key of an idempotency record. For an ID built by `scopedRecordId`, that is its first
+ * Returns the lookup key of an idempotency record. For an ID built by `buildIdempotencyRecordId`, that is its first
  * hash, which covers the idempotency key and the data key. Any other ID is returned unchanged.
  */
-export function recordIdScope(recordId: string): string {
-  return isScopedRecordId(recordId) ? recordId.slice(0, scopeLength) : recordId;
+export function idempotencyLookupId(recordId: string): string {
+  return isPerKeyIdempotencyId(recordId) ? recordId.slice(0, scopeLength) : recordId;
 }

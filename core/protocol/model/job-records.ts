@@ -32,20 +32,20 @@ export interface JobDelivery {
 }
 
 /** How long the attempt count of an available job is kept if no consumer claims the job: 14 days. */
-export const attemptsRetentionMs = 14 * 86_400_000;
+export const jobAttemptCountRetentionMs = 14 * 86_400_000;
 const attemptsKind = 0x61;
 
 /**
  * Returns the placeholder key whose expiry record stores the attempt count of an unclaimed job. The
  * placeholder key itself is never written.
  */
-export function attemptsExpiryName(job: Uint8Array): Uint8Array {
+export function jobAttemptsExpiryName(job: Uint8Array): Uint8Array {
   return buildInternalKey(attemptsKind, '', job);
 }
 
 /** Returns the internal key that stores the attempt count of an available job. */
-export function attemptsKey(job: Uint8Array): Uint8Array {
-  return expiryRecordKey(attemptsExpiryName(job));
+export function jobAttemptCountKey(job: Uint8Array): Uint8Array {
+  return expiryRecordKey(jobAttemptsExpiryName(job));
 }
 
 /** Parses the value of a claim record or an attempt count. */

@@ -9,7 +9,7 @@ export interface KeyRange {
 }
 
 /** Returns the exclusive upper bound of the keys with this prefix, or null if there is none. */
-export function endOfPrefix(prefix: Uint8Array): Uint8Array | null {
+export function prefixUpperBound(prefix: Uint8Array): Uint8Array | null {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
   if (length === 0) return null;
@@ -24,11 +24,11 @@ export const minDataKey = Uint8Array.of(1);
 
 /** Returns the range of keys with a prefix. An empty prefix selects all data keys. */
 export function rangeOfPrefix(prefix: Uint8Array): KeyRange {
-  return { start: prefix.length === 0 ? minDataKey : prefix, end: endOfPrefix(prefix) };
+  return { start: prefix.length === 0 ? minDataKey : prefix, end: prefixUpperBound(prefix) };
 }
 
 /** Returns the smallest range bound that sorts after `key`: the key followed by a zero byte. */
-export function positionAfterKey(key: Uint8Array): Uint8Array {
+export function rangeBoundAfterKey(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);
   return after;
@@ -38,7 +38,7 @@ export function positionAfterKey(key: Uint8Array): Uint8Array {
 export const keyspaceEnd = Uint8Array.of(0xff);
 
 /** Returns the part of a range that remains after it has been read up to `next`. */
-export function remainingRange({ start, end }: KeyRange, next: Uint8Array, isReverse: boolean): KeyRange {
+export function unreadKeyRange({ start, end }: KeyRange, next: Uint8Array, isReverse: boolean): KeyRange {
   return isReverse ? { start, end: next } : { start: next, end };
 }
 

@@ -59,7 +59,7 @@ export interface WriteOperation {
  * The times at which a write was accepted, sent to the replicas and committed, in milliseconds on the
  * primary's monotonic clock.
  */
-export interface WriteTimes {
+export interface WriteTimestamps {
   acceptedAt: number;
   submittedAt: number;
   quorumAt: number;
@@ -82,7 +82,7 @@ export type WriteOutcome =
        * Timestamps of the write's phases, for tracing. Set only on the primary, and only if timing is
        * enabled.
        */
-      times?: WriteTimes;
+      times?: WriteTimestamps;
       /** The encoded result of a transaction. On a retry, it is empty if it was too large to store. */
       result?: Uint8Array;
     }
@@ -91,11 +91,11 @@ export type WriteOutcome =
   | { type: 'absent' }
   /** A transaction that changed nothing. The result contains the reason or the rows that it read. */
   | { type: 'unchanged'; result: Uint8Array }
-  | NotApplied
+  | NotAppliedOutcome
   | { type: 'unknown'; reason: string };
 
 /** The request was definitely not applied and never will be. It is safe to retry. */
-export interface NotApplied {
+export interface NotAppliedOutcome {
   type: 'notApplied';
   reason: NotAppliedReason;
   detail: string;
@@ -148,4 +148,4 @@ export type ReadOutcome =
   /** `valueBytes` is the size of the value, which `row` may omit for a `headOnly` read. */
   | { type: 'found'; row: Row; valueBytes: number; partition: number; staleMs: number | null }
   | { type: 'missing'; partition: number; staleMs: number | null }
-  | NotApplied;
+  | NotAppliedOutcome;

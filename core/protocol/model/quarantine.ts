@@ -28,7 +28,7 @@ export interface QuarantineTotals {
 }
 
 /** Returns the count and total size of quarantined local stores. */
-export function quarantineTotals(found: readonly QuarantinedStore[]): QuarantineTotals {
+export function sumQuarantinedStores(found: readonly QuarantinedStore[]): QuarantineTotals {
   const kept = found.filter(({ isRetained }) => isRetained);
   const sum = (stores: readonly QuarantinedStore[]) => stores.reduce((total, { bytes }) => total + bytes, 0);
   return { count: found.length, bytes: sum(found), retainedCount: kept.length, retainedBytes: sum(kept) };

@@ -37,7 +37,7 @@ const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
 const claimKind = 0x63;
 
 /** The `toKeyString` prefix of all claim records. The job's key follows it. */
-export const claimRecordPrefix = toKeyString(claimKey(new Uint8Array(0)));
+export const claimRecordPrefix = toKeyString(jobClaimRecordKey(new Uint8Array(0)));
 
 /** Converts a `toKeyString` string back to bytes. */
 export function keyStringToBytes(text: string): Uint8Array {
@@ -48,17 +48,17 @@ export function keyStringToBytes(text: string): Uint8Array {
  * Returns the placeholder key whose expiry record stores a consumer's claim on a job. The placeholder key
  * itself is never written.
  */
-export function claimExpiryName(job: Uint8Array): Uint8Array {
+export function jobClaimExpiryName(job: Uint8Array): Uint8Array {
   return buildInternalKey(claimKind, '', job);
 }
 
 /** Returns the internal key of a job's claim record. */
-export function claimKey(job: Uint8Array): Uint8Array {
-  return expiryRecordKey(claimExpiryName(job));
+export function jobClaimRecordKey(job: Uint8Array): Uint8Array {
+  return expiryRecordKey(jobClaimExpiryName(job));
 }
 
-/** Extracts the job's key from a key built by `claimExpiryName`. Returns null for any other key. */
-export function jobOfClaim(name: Uint8Array): Uint8Array | null {
+/** Extracts the job's key from a key built by `jobClaimExpiryName`. Returns null for any other key. */
+export function claimNameToJobKey(name: Uint8Array): Uint8Array | null {
   return name[0] === 0 && name[1] === claimKind ? name.subarray(2) : null;
 }
 
@@ -86,7 +86,7 @@ function numberedKey(queue: string, number: number): string {
 }
 
 /** Returns the key range of the jobs in `queue` whose job number is `from` or higher. */
-export function jobRangeFrom(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
+export function jobKeyRangeFromNumber(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
   const name = toKeyString(queue);
   return { start: keyStringToBytes(numberedKey(name, from)), end: keyStringToBytes(`${name}1`) };
 }
@@ -100,7 +100,7 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
 /** Returns the key range of the claim records for a range of jobs. */
 export function claimRecordRange({ start, end }: KeyRange): KeyRange {
   // The expiry records of data keys follow the last claim record.
-  return { start: claimKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : claimKey(end) };
+  return { start: jobClaimRecordKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : jobClaimRecordKey(end) };
 }
 
 /**
@@ -135,7 +135,7 @@ export function deadLetterKey(job: Uint8Array, queueBytes: number, { epoch, seq 
 }
 
 /** Returns the key that a dead-lettered job had in its queue, or null for any other key. */
-export function originalJobKey(deadLetter: Uint8Array): Uint8Array | null {
+export function deadLetterToJobKey(deadLetter: Uint8Array): Uint8Array | null {
   const text = toKeyString(deadLetter);
   const [at, suffixAt] = [text.lastIndexOf(deadLetterSegment), text.search(deadLetterSuffix)];
   // The tag must precede the segment, or the two keys could be in different partitions.

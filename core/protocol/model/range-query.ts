@@ -1,6 +1,6 @@
 /** Range queries from clients and their results. */
-import type { NotApplied } from './operation.js';
-import type { RangeChunk, RangeRead } from '../messages/range-read.js';
+import type { NotAppliedOutcome } from './operation.js';
+import type { RangeChunk, PartitionRangeRead } from '../messages/range-read.js';
 
 /**
  * Parameters of a hierarchical listing. Keys more than one level below the prefix are grouped into one row
@@ -14,8 +14,8 @@ export interface DelimiterGrouping {
 }
 
 /** A range read across all partitions. */
-export type RangeQuery = Omit<RangeRead, 'together'> & DelimiterGrouping;
+export type RangeQuery = Omit<PartitionRangeRead, 'together'> & DelimiterGrouping;
 
 export type RangeResult =
   /** If the page is full, `next` is the position at which the next page starts. */
-  ({ type: 'found' } & RangeChunk) | NotApplied;
+  ({ type: 'found' } & RangeChunk) | NotAppliedOutcome;

@@ -17,7 +17,7 @@ export const defaultRetryPolicy: RetryPolicy = {
 };
 
 /** The highest `maxAttempts` that a claim may specify. */
-export const maxAttemptsLimit = 1_000_000;
+export const maxAllowedJobAttempts = 1_000_000;
 
 const codec = struct({ maxAttempts: u32, retryAfterMs: u32, maxRetryAfterMs: u32 });
 

@@ -5,8 +5,8 @@
  */
 import { toKeyString } from '../wire/entry.js';
 import { expiryRecordKey } from './expiry.js';
-import { attemptsKey } from './job-records.js';
-import { claimKey, originalJobKey } from './queue.js';
+import { jobAttemptCountKey } from './job-records.js';
+import { jobClaimRecordKey, deadLetterToJobKey } from './queue.js';
 import { keysToAttachDependent } from './dependent-keys.js';
 import { entryBytesCodec, keyCodec, optionalVersionCodec, shortTextCodec } from '../wire/message-fields.js';
 import {
@@ -19,11 +19,11 @@ import {
   timeCodec,
   WireError,
   stringEnum,
-  type Decoded,
+  type CodecValue,
 } from '../wire/wire.js';
 
 /** The data format that transactions require. */
-export const transactionFormat = 2;
+export const transactionDataFormat = 2;
 /** Maximum number of conditions, of operations and of reads in one transaction. */
 export const transactionItemsMax = 1_000;
 /**
@@ -92,7 +92,7 @@ const requestCodec = struct({
   operations: list(operation, transactionItemsMax),
   reads: list(keyCodec, transactionItemsMax),
 });
-export type Transaction = Decoded<typeof requestCodec>;
+export type Transaction = CodecValue<typeof requestCodec>;
 export type TransactionOperation = Transaction['operations'][number];
 
 const row = struct({
@@ -101,7 +101,7 @@ const row = struct({
   contentType: shortTextCodec,
   value: entryBytesCodec,
 });
-export type TransactionRow = Decoded<typeof row>;
+export type TransactionRow = CodecValue<typeof row>;
 
 const resultCodec = struct({
   /** `done`, or why nothing was applied. */
@@ -121,7 +121,7 @@ const resultCodec = struct({
    */
   rows: list(row, transactionItemsMax),
 });
-export type TransactionResult = Decoded<typeof resultCodec>;
+export type TransactionResult = CodecValue<typeof resultCodec>;
 
 export const encodeTransaction = (request: Transaction): Uint8Array => encode(requestCodec, request);
 export const encodeTransactionResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
@@ -160,8 +160,8 @@ export function transactionKeys({ conditions, operations, reads }: Transaction):
     if (item.type === 'append' || item.type === 'claim' || item.type === 'checkpointClock') continue;
     add(item.key);
     if (item.type !== 'put' && item.type !== 'delete') add(expiryRecordKey(item.key));
-    if (mayBeClaimed(item, operations)) add(claimKey(item.key));
-    keysOfJobOperation(item).forEach(add);
+    if (mayBeClaimed(item, operations)) add(jobClaimRecordKey(item.key));
+    keysReadByJobOperation(item).forEach(add);
     if (item.type === 'tie') keysToAttachDependent(item.key, item.value).forEach(add);
   }
   for (const each of reads) add(each);
@@ -169,7 +169,7 @@ export function transactionKeys({ conditions, operations, reads }: Transaction):
 }
 
 /** Returns the keys whose current state determines the outcome or the result of a transaction. */
-export function observedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+export function transactionReadSet({ conditions, operations, reads }: Transaction): Uint8Array[] {
   const updates = operations.filter(({ type }) => type === 'increment' || type === 'keep');
   return [...conditions, ...updates].map(({ key }) => key).concat(reads);
 }
@@ -185,9 +185,9 @@ export const readsDeletedDependentCode = 1;
  * Returns the additional keys that a `release`, `defer` or `redrive` operation reads: the job's attempt
  * count, or the key that a dead-lettered job returns to.
  */
-export function keysOfJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
-  if (type === 'release' || type === 'defer') return [attemptsKey(key)];
-  const original = type === 'redrive' ? originalJobKey(key) : null;
+export function keysReadByJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
+  if (type === 'release' || type === 'defer') return [jobAttemptCountKey(key)];
+  const original = type === 'redrive' ? deadLetterToJobKey(key) : null;
   return original === null ? [] : [original, expiryRecordKey(original)];
 }
 

@@ -39,8 +39,8 @@ export function getFloat64(bytes: Uint8Array, at: number): number {
 }
 
 /** Reads an integer that is stored as a 64-bit float. */
-export function getInteger(bytes: Uint8Array, at: number): number {
-  return toSmallInteger(getFloat64(bytes, at));
+export function getFloat64AsInteger(bytes: Uint8Array, at: number): number {
+  return toV8SmallInteger(getFloat64(bytes, at));
 }
 
 /**
@@ -48,7 +48,7 @@ export function getInteger(bytes: Uint8Array, at: number): number {
  * `Float64Array`, and results computed from them, are heap numbers. Storing one in a field changes that
  * field's representation in all objects of the same shape, and deoptimizes the code that uses them.
  */
-export function toSmallInteger(value: number): number {
+export function toV8SmallInteger(value: number): number {
   const whole = value | 0;
   return whole === value ? whole : value;
 }

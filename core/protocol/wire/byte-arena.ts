@@ -17,7 +17,7 @@ let used = 0;
  * Allocates `byteCount` bytes for exclusive use. Their content is unspecified, so the caller must write all
  * of them.
  */
-export function allocate(byteCount: number): Uint8Array {
+export function allocateArenaBytes(byteCount: number): Uint8Array {
   if (byteCount > allocationBytesMax) return new Uint8Array(byteCount);
   if (used + byteCount > arenaBytes) {
     arena = new Uint8Array(arenaBytes);
@@ -29,8 +29,8 @@ export function allocate(byteCount: number): Uint8Array {
 }
 
 /** Returns a private copy of `bytes`, allocated from the arena. */
-export function allocateCopy(bytes: Uint8Array): Uint8Array {
-  const copy = allocate(bytes.length);
+export function copyIntoArena(bytes: Uint8Array): Uint8Array {
+  const copy = allocateArenaBytes(bytes.length);
   copy.set(bytes);
   return copy;
 }

@@ -3,14 +3,14 @@
  * that looks for a key in the log must use these accessors, so that it does not overlook transactions.
  */
 import { assert } from '../../assert.js';
-import { entryContent, entryKey, isMultiKeyEntry, toKeyString, type Entry } from './entry.js';
+import { decodeEntryContent, readEntryKey, isMultiKeyEntry, toKeyString, type Entry } from './entry.js';
 import { entryBytesCodec, keyCodec, shortTextCodec } from './message-fields.js';
 import type { Version } from '../model/operation.js';
 import { transactionItemsMax } from '../model/transaction.js';
 import { boolean, bytes, decode, encode, list, struct } from './wire.js';
 
 /** A put or delete of one key. */
-export interface EntryChange {
+export interface LogEntryChange {
   kind: 'put' | 'delete';
   version: Version;
   /** True if the key did not exist before. */
@@ -47,8 +47,8 @@ const packed = struct({
  * Encodes the value of a multi-change entry. Each key may occur only once. A result larger than
  * `maxStoredResultBytes` is omitted.
  */
-export function packChanges(
-  changes: readonly Omit<EntryChange, 'version'>[],
+export function encodeLogEntryChanges(
+  changes: readonly Omit<LogEntryChange, 'version'>[],
   result: Uint8Array,
 ): Uint8Array {
   return encode(packed, {
@@ -58,8 +58,8 @@ export function packChanges(
 }
 
 /** Returns the changes of an entry in request order. All of them have the entry's version. */
-export function entryChanges(entry: Entry): EntryChange[] {
-  const { kind, version, created, key, contentType, value } = entryContent(entry);
+export function decodeLogEntryChanges(entry: Entry): LogEntryChange[] {
+  const { kind, version, created, key, contentType, value } = decodeEntryContent(entry);
   if (kind !== 'changes') return [{ kind, version, created, key, contentType, value }];
   return decode(packed, value).changes.map(({ isDelete, ...change }) => ({
     ...change,
@@ -72,31 +72,31 @@ export function entryChanges(entry: Entry): EntryChange[] {
  * Returns the transaction result stored in an entry. It is empty if there is none, or if it was too large to
  * store.
  */
-export function entryResult(entry: Entry): Uint8Array {
-  return isMultiKeyEntry(entry) ? decode(packed, entryContent(entry).value).result : new Uint8Array(0);
+export function readEntryTransactionResult(entry: Entry): Uint8Array {
+  return isMultiKeyEntry(entry) ? decode(packed, decodeEntryContent(entry).value).result : new Uint8Array(0);
 }
 
 /** Returns the keys that an entry changes, as `toKeyString` strings. */
-export function changedKeys(entry: Entry): string[] {
-  if (!isMultiKeyEntry(entry)) return [toKeyString(entryKey(entry))];
-  return entryChanges(entry).map((change) => toKeyString(change.key));
+export function keysChangedByEntry(entry: Entry): string[] {
+  if (!isMultiKeyEntry(entry)) return [toKeyString(readEntryKey(entry))];
+  return decodeLogEntryChanges(entry).map((change) => toKeyString(change.key));
 }
 
 /** Cache of decoded changes by key, so that looking up many keys decodes an entry only once. */
-const changesByKey = new WeakMap<Entry, ReadonlyMap<string, EntryChange>>();
+const changesByKey = new WeakMap<Entry, ReadonlyMap<string, LogEntryChange>>();
 
-function byKey(entry: Entry): ReadonlyMap<string, EntryChange> {
+function byKey(entry: Entry): ReadonlyMap<string, LogEntryChange> {
   let changes = changesByKey.get(entry);
   if (changes === undefined) {
-    changes = new Map(entryChanges(entry).map((change) => [toKeyString(change.key), change]));
+    changes = new Map(decodeLogEntryChanges(entry).map((change) => [toKeyString(change.key), change]));
     changesByKey.set(entry, changes);
   }
   return changes;
 }
 
 /** Returns an entry's change to `changedKey`. The entry must change that key. */
-export function findKeyChange(entry: Entry, changedKey: string): EntryChange {
-  const found = isMultiKeyEntry(entry) ? byKey(entry).get(changedKey) : entryChanges(entry)[0];
+export function findKeyChange(entry: Entry, changedKey: string): LogEntryChange {
+  const found = isMultiKeyEntry(entry) ? byKey(entry).get(changedKey) : decodeLogEntryChanges(entry)[0];
   assert(found !== undefined, 'the entry must change the requested key');
   return found;
 }

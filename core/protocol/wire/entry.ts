@@ -25,17 +25,17 @@ import {
   getFloat64,
   getUint16,
   getUint32,
-  getInteger,
+  getFloat64AsInteger,
   setFloat64,
   setUint16,
   setUint32,
 } from './big-endian.js';
-import { allocate } from './byte-arena.js';
+import { allocateArenaBytes } from './byte-arena.js';
 import { WireError } from './wire.js';
 import type { Version, WriteOperation } from '../model/operation.js';
 
 /** Computes the CRC-32 of `bytes`. */
-export type Checksum = (bytes: Uint8Array) => number;
+export type ChecksumFunction = (bytes: Uint8Array) => number;
 
 export const entryKinds = { put: 1, delete: 2, changes: 3 } as const;
 /**
@@ -82,7 +82,7 @@ export interface EntryContent {
  * Returns a checksum of a write request, used to tell a retry from a different request with the same
  * idempotency key. It is not cryptographically secure.
  */
-export function requestDigest(operation: WriteOperation, checksum: Checksum): number {
+export function requestDigest(operation: WriteOperation, checksum: ChecksumFunction): number {
   const rest = `${operation.type} ${JSON.stringify(operation.precondition)} ${operation.contentType}`;
   const head = new Uint8Array(operation.key.length + rest.length);
   head.set(operation.key);
@@ -101,7 +101,7 @@ function readAscii(source: Uint8Array, at: number, length: number): string {
 }
 
 /** Encodes a log entry and appends its checksum. */
-export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
+export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): Entry {
   const { key, contentType, idempotencyKey, value, version } = content;
   assert(key.length > 0 && key.length <= 0xffff, 'the key length is out of range');
   assert(
@@ -109,7 +109,7 @@ export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
     'the content type or idempotency key is too long',
   );
   const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
-  const bytes = allocate(length + 4);
+  const bytes = allocateArenaBytes(length + 4);
   bytes[0] = content.kind === 'changes' ? multiKeyEntryFormat : singleKeyEntryFormat;
   bytes[1] = entryKinds[content.kind];
   bytes[2] = content.created ? flagCreated : 0;
@@ -137,7 +137,7 @@ export function encodeEntry(content: EntryContent, checksum: Checksum): Entry {
  *
  * @throws {@link WireError} if the entry is invalid.
  */
-export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
+export function parseEntry(bytes: Uint8Array, checksum: ChecksumFunction): Entry {
   if (bytes.length < entryHeaderBytes + 5) throw new WireError('the log entry is too short');
   const kindMax = bytes[0] === multiKeyEntryFormat ? entryKinds.changes : entryKinds.delete;
   if (bytes[0] !== singleKeyEntryFormat && bytes[0] !== multiKeyEntryFormat)
@@ -149,8 +149,8 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
   if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0) throw new WireError('entry length mismatch');
   if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
     throw new WireError('entry checksum mismatch');
-  const epoch = getInteger(bytes, 4);
-  const seq = getInteger(bytes, 12);
+  const epoch = getFloat64AsInteger(bytes, 4);
+  const seq = getFloat64AsInteger(bytes, 12);
   if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(seq) || epoch < 1 || seq < 1) {
     throw new WireError(`the log entry has an invalid epoch (${epoch}) or position (${seq})`);
   }
@@ -158,7 +158,7 @@ export function parseEntry(bytes: Uint8Array, checksum: Checksum): Entry {
 }
 
 /** Decodes the fields of a validated entry. Byte fields share memory with the entry. */
-export function entryContent(entry: Entry): EntryContent {
+export function decodeEntryContent(entry: Entry): EntryContent {
   const { bytes } = entry;
   const contentTypeAt = entryHeaderBytes + getUint16(bytes, 28);
   const idempotencyAt = contentTypeAt + (bytes[30] ?? 0);
@@ -176,7 +176,7 @@ export function entryContent(entry: Entry): EntryContent {
   };
 }
 
-export function entryKey({ bytes }: Entry): Uint8Array {
+export function readEntryKey({ bytes }: Entry): Uint8Array {
   return bytes.subarray(entryHeaderBytes, entryHeaderBytes + getUint16(bytes, 28));
 }
 
@@ -191,7 +191,7 @@ export function isMultiKeyEntry({ bytes }: Entry): boolean {
   return bytes[1] === entryKinds.changes;
 }
 
-export function entryLogTime({ bytes }: Entry): number {
+export function readEntryTimestamp({ bytes }: Entry): number {
   return getFloat64(bytes, 20);
 }
 

@@ -5,8 +5,8 @@
 import { ringRecordCodec } from '../messages/control-message.js';
 import { getUint16 } from './big-endian.js';
 import { decode, encode, WireError } from './wire.js';
-import { latestFormat, obsoleteFormatMessage, oldestFormat } from '../../ring/data-format.js';
-import type { Member, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { latestDataFormat, obsoleteFormatMessage, oldestDataFormat } from '../../ring/data-format.js';
+import type { RingMember, RingRecord, WorkerId } from '../../ring/ring-record.js';
 
 export function encodeRing(record: RingRecord): Uint8Array {
   const ids = Object.keys(record.members).sort();
@@ -25,11 +25,11 @@ export function encodeRing(record: RingRecord): Uint8Array {
 export function decodeRing(payload: Uint8Array): RingRecord {
   const decoded = decode(ringRecordCodec, payload);
   const { formatVersion } = decoded;
-  if (formatVersion < oldestFormat) throw new WireError(obsoleteFormatMessage('the ring'));
-  if (formatVersion > latestFormat()) throw new WireError(`unknown ring format ${formatVersion}`);
+  if (formatVersion < oldestDataFormat) throw new WireError(obsoleteFormatMessage('the ring'));
+  if (formatVersion > latestDataFormat()) throw new WireError(`unknown ring format ${formatVersion}`);
   if (decoded.partitions.length !== decoded.partitionCount)
     throw new WireError('the partitions of the ring do not match its partition count');
-  const members: Record<WorkerId, Member> = {};
+  const members: Record<WorkerId, RingMember> = {};
   for (const { id, ...member } of decoded.members) members[id] = member;
   return { ...decoded, members };
 }
@@ -37,6 +37,6 @@ export function decodeRing(payload: Uint8Array): RingRecord {
 /**
  * Returns the data format that an encoded ring allows workers to write. It is the first field of the payload.
  */
-export function encodedRingDataFormat(payload: Uint8Array): number {
-  return payload.length < 2 ? oldestFormat : getUint16(payload, 0);
+export function readRingDataFormat(payload: Uint8Array): number {
+  return payload.length < 2 ? oldestDataFormat : getUint16(payload, 0);
 }

@@ -15,7 +15,7 @@ export interface Codec<T> {
 }
 
 /** The value type of a codec. */
-export type Decoded<C> = C extends Codec<infer T> ? T : never;
+export type CodecValue<C> = C extends Codec<infer T> ? T : never;
 
 /** A growable output buffer. */
 export class Writer {
@@ -150,33 +150,33 @@ function float64(isValid: (value: number) => boolean, name: string): Codec<numbe
  * corresponding codec.
  */
 
-export function putPartition(view: DataView, at: number, value: number): void {
+export function writePartitionNumber(view: DataView, at: number, value: number): void {
   if (!Number.isInteger(value) || value < 0 || value > numberMax[2]) throw invalidValueError(value, 'u16');
   view.setUint16(at, value);
 }
 
-export function putCount(view: DataView, at: number, value: number): void {
+export function writeUint32Count(view: DataView, at: number, value: number): void {
   if (!Number.isInteger(value) || value < 0 || value > numberMax[4]) throw invalidValueError(value, 'u32');
   view.setUint32(at, value);
 }
 
-export function putPosition(view: DataView, at: number, value: number): void {
+export function writeSafeInteger(view: DataView, at: number, value: number): void {
   if (!isPosition(value)) throw invalidValueError(value, 'position');
   view.setFloat64(at, value);
 }
 
-export function getPosition(view: DataView, at: number): number {
+export function readSafeInteger(view: DataView, at: number): number {
   const value = view.getFloat64(at);
   if (!isPosition(value)) throw invalidValueError(value, 'position');
   return value;
 }
 
-export function putTime(view: DataView, at: number, value: number): void {
+export function writeTimestamp(view: DataView, at: number, value: number): void {
   if (!Number.isFinite(value)) throw invalidValueError(value, 'time');
   view.setFloat64(at, value);
 }
 
-export function getTime(view: DataView, at: number): number {
+export function readTimestamp(view: DataView, at: number): number {
   const value = view.getFloat64(at);
   if (!Number.isFinite(value)) throw invalidValueError(value, 'time');
   return value;
@@ -193,7 +193,7 @@ function isPosition(value: number): boolean {
 }
 
 /** Codec for an integer from 0 to 2^53-1, such as an epoch, a log position, a version or a count. */
-export const positionCodec = float64(isPosition, 'position');
+export const safeIntegerCodec = float64(isPosition, 'position');
 /** Codec for a finite number, usually a time in fractional milliseconds. */
 export const timeCodec = float64((value) => Number.isFinite(value), 'time');
 
@@ -293,7 +293,7 @@ export function stringEnum<const W extends readonly string[]>(words: W): Codec<W
   };
 }
 
-type StructOf<F> = { [K in keyof F]: Decoded<F[K]> };
+type StructOf<F> = { [K in keyof F]: CodecValue<F[K]> };
 
 /** Returns a codec for an object. Its fields are encoded in declaration order. */
 export function struct<F extends Record<string, Codec<unknown>>>(fields: F): Codec<StructOf<F>> {
@@ -310,7 +310,7 @@ export function struct<F extends Record<string, Codec<unknown>>>(fields: F): Cod
   };
 }
 
-type TaggedOf<V> = { [K in keyof V]: { type: K } & Decoded<V[K]> }[keyof V];
+type TaggedOf<V> = { [K in keyof V]: { type: K } & CodecValue<V[K]> }[keyof V];
 
 /**
  * Returns a codec for a union of structs, discriminated by `type` and encoded by index. Add new variants only

@@ -13,13 +13,13 @@ import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { TableApplier } from '../table/applier.js';
+import type { LogEntryApplier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { resetLogTimeFromEntry, resetLogTime } from '../state/log-time.js';
-import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
+import { maxRetainedEpochStarts, type SyncLogToLeaderCommand } from '../state/partition-log.js';
 import {
-  entryBytesUpTo,
-  releaseApplied,
+  sumEntryBytesUpToSeq,
+  releaseAppliedEntries,
   type IncomingSnapshot,
   type FollowerSyncState,
   type Replica,
@@ -64,7 +64,7 @@ function chunkPauseMs(bytes: number, limits: Limits): number {
 export class FollowerCatchUp {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: TableApplier,
+    private readonly applier: LogEntryApplier,
   ) {}
 
   /** Starts reconciling the log after a message from a leader whose epoch is above the log's synced epoch. */
@@ -116,7 +116,7 @@ export class FollowerCatchUp {
       partition: replica.partition,
       epoch: receiver.epoch,
       syncedEpoch: durable.syncedEpoch,
-      epochStarts: durable.epochStarts.slice(-epochStartsMax),
+      epochStarts: durable.epochStarts.slice(-maxRetainedEpochStarts),
       baseSeq: durable.baseSeq,
       lastSeq: durable.lastSeq,
       // A replica whose log was discarded may still have rows, which only a snapshot replaces. It must not
@@ -164,7 +164,7 @@ export class FollowerCatchUp {
     const entries = this.parseEntries(message, expected);
     if (entries === null) return;
     receiver.progressAt = this.context.now;
-    const bytes = entryBytesUpTo(Infinity, entries);
+    const bytes = sumEntryBytesUpToSeq(Infinity, entries);
     receiver.bufferedBytes += bytes;
     this.context.stats.catchUpBytesReceived += bytes;
     receiver.buffered.push(...entries);
@@ -214,7 +214,7 @@ export class FollowerCatchUp {
       return this.abandon(replica, 'the snapshot is older than the table');
     const buffered = ownLog ?? receiver.buffered;
     const epochStarts = within && cutTo < replica.log.lastSeq ? replica.log.epochStarts : leaderStarts;
-    const command: SyncCommand = {
+    const command: SyncLogToLeaderCommand = {
       type: 'sync',
       partition: replica.partition,
       epoch,
@@ -232,7 +232,7 @@ export class FollowerCatchUp {
         replica.log.markSynced(command);
         Object.assign(replica, { lostLog: false, leftSeq: 0 });
         if (snapshot !== null) this.installSnapshot(replica, snapshot);
-        releaseApplied(replica);
+        releaseAppliedEntries(replica);
         this.applier.wake(replica);
         this.context.changed(replica);
         if (snapshot !== null) replica.corrupt = false;

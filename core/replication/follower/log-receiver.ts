@@ -9,13 +9,13 @@ import { WireError } from '../../protocol/wire/wire.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { TableApplier } from '../table/applier.js';
+import type { LogEntryApplier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { FollowerCatchUp } from './catch-up.js';
 import { resetLogTimeFromEntry } from '../state/log-time.js';
 import {
-  entryBytesUpTo,
-  recordCaughtUp,
+  sumEntryBytesUpToSeq,
+  updateStalenessBound,
   recordLeaseGrant,
   recordLeaderCommit,
   type Replica,
@@ -28,7 +28,7 @@ type RefusalReason = PeerMessageOf<'refusal'>['reason'];
 export class LogReceiver {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: TableApplier,
+    private readonly applier: LogEntryApplier,
     private readonly catchUp: FollowerCatchUp,
     private readonly leadership: { stepDown(replica: Replica, reason: string): void },
   ) {}
@@ -114,12 +114,12 @@ export class LogReceiver {
       this.context.recordEntry(entry);
     }
     resetLogTimeFromEntry(this.context, replica, entries.at(-1));
-    this.context.stats.catchUpBytesReceived += entryBytesUpTo(message.commitSeq, entries);
+    this.context.stats.catchUpBytesReceived += sumEntryBytesUpToSeq(message.commitSeq, entries);
     const { lastSeq } = replica.log;
     const { epoch } = message;
     const done = () => {
       replica.log.markDurable(lastSeq);
-      recordCaughtUp(replica);
+      updateStalenessBound(replica);
       this.applier.wake(replica);
       if (isRuleEnabled('ack-after-durable'))
         this.acknowledge(from, message, replica, replica.log.durable.lastSeq);

@@ -4,18 +4,18 @@
  */
 import {
   emptyLogPosition,
-  type ChangesOutcome,
+  type ChangeFeedReadOutcome,
   type ChangeFeedReadRequest,
 } from '../../protocol/messages/change-feed-message.js';
 import type { Entry } from '../../protocol/wire/entry.js';
-import type { LogRangeOutcome, LogRangeRead } from '../../protocol/messages/history-message.js';
+import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../protocol/messages/history-message.js';
 import type { Version } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { Leader } from '../state/leader.js';
-import { epochAt, type PartitionLog } from '../state/partition-log.js';
-import { takeEntriesWithin, type Replica } from '../state/replica.js';
-import { notApplied } from './admission.js';
+import type { LeaderState } from '../state/leader.js';
+import { epochAtLogPosition, type PartitionLog } from '../state/partition-log.js';
+import { takeEntriesUpToBytes, type Replica } from '../state/replica.js';
+import { notAppliedOutcome } from './admission.js';
 import type { ReadHandler } from './reads.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
@@ -25,10 +25,10 @@ type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
  */
 const diskReadsMax = 32;
 
-const tooMany = notApplied('overloaded', 'too many concurrent history reads');
+const tooMany = notAppliedOutcome('overloaded', 'too many concurrent history reads');
 
-export type ChangesCallback = (outcome: ChangesOutcome) => void;
-export type LogRangeCallback = (outcome: LogRangeOutcome) => void;
+export type ChangeFeedReadCallback = (outcome: ChangeFeedReadOutcome) => void;
+export type LogRangeReadCallback = (outcome: LogRangeReadOutcome) => void;
 
 /** Serves reads of committed log entries. */
 export class ChangeFeedReader {
@@ -39,7 +39,7 @@ export class ChangeFeedReader {
     private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, leader: Leader, read: ChangeFeedReadRequest, done: ChangesCallback): void {
+  read(replica: Replica, leader: LeaderState, read: ChangeFeedReadRequest, done: ChangeFeedReadCallback): void {
     const { log } = replica;
     const { after } = read;
     if (after === null) return this.readEnd(replica, leader, done);
@@ -47,7 +47,7 @@ export class ChangeFeedReader {
     const committedSeq = isRuleEnabled('feed-committed-only') ? log.commitSeq : log.lastSeq;
     if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
     const found = (committed: Entry[]) => {
-      const entries = takeEntriesWithin(committed, read.bytesMax);
+      const entries = takeEntriesUpToBytes(committed, read.bytesMax);
       const last = entries.at(-1);
       const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };
       this.answer(done, { type: 'found', entries, through });
@@ -67,9 +67,9 @@ export class ChangeFeedReader {
    * Responds with the partition's current commit position. Leadership is first confirmed by a read lease or a
    * quorum, because a deposed primary may lack acknowledged writes.
    */
-  private readEnd(replica: Replica, leader: Leader, done: ChangesCallback): void {
+  private readEnd(replica: Replica, leader: LeaderState, done: ChangeFeedReadCallback): void {
     const through = positionAt(replica, replica.log.commitSeq);
-    const found: ChangesOutcome = { type: 'found', entries: [], through };
+    const found: ChangeFeedReadOutcome = { type: 'found', entries: [], through };
     if (!isRuleEnabled('watch-needs-quorum')) return this.answer(done, found);
     const { readAt } = leader;
     this.reads.confirm(replica, leader, found, done);
@@ -80,12 +80,12 @@ export class ChangeFeedReader {
   /**
    * Reads a range of committed entries. Any replica can serve this, because committed entries never change.
    */
-  readPast(replica: Replica, read: LogRangeRead, done: LogRangeCallback): void {
+  readPast(replica: Replica, read: LogRangeReadRequest, done: LogRangeReadCallback): void {
     const { fromSeq, throughSeq, bytesMax } = read;
     const { log } = replica;
-    const answer = (outcome: LogRangeOutcome) => this.answer(done, outcome);
+    const answer = (outcome: LogRangeReadOutcome) => this.answer(done, outcome);
     if (replica.deleting || log.syncedEpoch === 0)
-      return answer(notApplied('moved', 'this worker has no replica of the partition'));
+      return answer(notAppliedOutcome('moved', 'this worker has no replica of the partition'));
     const { baseSeq } = log.durable;
     const lastSeq = isRuleEnabled('history-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;
     const first = Math.max(fromSeq, baseSeq + 1);
@@ -93,7 +93,7 @@ export class ChangeFeedReader {
     const found = (entries: Entry[]) => answer({ type: 'found', entries, baseSeq, lastSeq });
     if (first > last) return found([]);
     const inMemory = log.slice(first - 1, last);
-    if (inMemory !== null) return found(takeEntriesWithin(inMemory, bytesMax));
+    if (inMemory !== null) return found(takeEntriesUpToBytes(inMemory, bytesMax));
     const isRead = this.readDisk(replica.partition, first, bytesMax, (entries) =>
       found(entries.filter(({ seq }) => seq <= last)),
     );
@@ -123,7 +123,7 @@ export class ChangeFeedReader {
 }
 
 function positionAt({ log }: Replica, seq: number): Version {
-  return seq === 0 ? emptyLogPosition : { epoch: epochAt(log.epochStarts, seq), seq };
+  return seq === 0 ? emptyLogPosition : { epoch: epochAtLogPosition(log.epochStarts, seq), seq };
 }
 
 /**
@@ -133,5 +133,5 @@ function positionAt({ log }: Replica, seq: number): Version {
  */
 export function isLogRetainedFrom(log: KnownEpochs, { epoch, seq }: Version): boolean {
   if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;
-  return seq === 0 || !isRuleEnabled('position-matches-epoch') || epochAt(log.epochStarts, seq) === epoch;
+  return seq === 0 || !isRuleEnabled('position-matches-epoch') || epochAtLogPosition(log.epochStarts, seq) === epoch;
 }

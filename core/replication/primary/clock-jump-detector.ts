@@ -12,7 +12,7 @@
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext, ClockReading } from '../state/replica-context.js';
 import type { PeerClock } from './peer-clocks.js';
-import { dropLeases } from './read-lease.js';
+import { dropReadLeases } from './read-lease.js';
 
 /** Drops read leases when the local clocks diverge from each other or fall behind a peer's clock. */
 export class ClockJumpDetector {
@@ -40,7 +40,7 @@ export class ClockJumpDetector {
       this.countedGapMs = gap;
       return;
     }
-    if (isRuleEnabled('clock-jump-drops-leases')) dropLeases(this.context);
+    if (isRuleEnabled('clock-jump-drops-leases')) dropReadLeases(this.context);
     if (Math.abs(gap - this.countedGapMs) <= readLeaseDurationMs / 4) return;
     this.countedGapMs = gap;
     this.context.stats.clockJumps += 1;
@@ -51,7 +51,7 @@ export class ClockJumpDetector {
     const { now, limits } = this.context;
     const behindMs = clock.observe(sentAt, now);
     if (behindMs <= limits.readLeaseMarginMs / 2 || !isRuleEnabled('clock-lag-drops-leases')) return;
-    dropLeases(this.context);
+    dropReadLeases(this.context);
     this.context.logThrottled('dropped read leases after a possible host pause', {
       forMs: Math.round(behindMs),
     });

@@ -5,23 +5,23 @@
  */
 import { toKeyString } from '../../protocol/wire/entry.js';
 import { expiryRecordKey, expiryIndexKey, formatExpiryRecord } from '../../protocol/model/expiry.js';
-import type { NotApplied, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
+import type { NotAppliedOutcome, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
 import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/model/dependent-keys.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { notApplied } from './admission.js';
+import { notAppliedOutcome } from './admission.js';
 import {
   isSameVersion,
   type KeyState,
-  currentExpiry,
-  storedExpiry,
-  deleteChange,
-  noValue,
-  putChange,
+  getCurrentExpiryRecord,
+  getStoredExpiryRecord,
+  buildDeleteChange,
+  emptyValueBytes,
+  buildPutChange,
   type Change,
 } from './ttl-operations.js';
 
 /** An owner key that could not be deleted or expired, because its dependent keys must be deleted first. */
-export interface BlockingOwner {
+export interface OwnerKeyWithDependents {
   key: Uint8Array;
   /** The version of the key that was to be deleted, or null if the request applies to any version. */
   version: Version | null;
@@ -29,23 +29,23 @@ export interface BlockingOwner {
   dueAt: number | null;
 }
 
-interface BlockedOutcome extends NotApplied {
-  owners: readonly BlockingOwner[];
+interface BlockedOutcome extends NotAppliedOutcome {
+  owners: readonly OwnerKeyWithDependents[];
 }
 
 /**
  * Builds the outcome of a write that cannot be applied until the dependent keys of the `owners` keys are
  * deleted.
  */
-export function blockedByOwners(owners: readonly BlockingOwner[]): BlockedOutcome {
-  return { ...notApplied('unavailable', 'its dependent keys must be deleted first'), owners };
+export function blockedByDependentsOutcome(owners: readonly OwnerKeyWithDependents[]): BlockedOutcome {
+  return { ...notAppliedOutcome('unavailable', 'its dependent keys must be deleted first'), owners };
 }
 
 /**
  * Returns the owner keys whose dependent keys blocked a write, or null if the write was not blocked by
  * dependent keys.
  */
-export function blockingOwners(outcome: WriteOutcome): readonly BlockingOwner[] | null {
+export function ownerKeysBlockingWrite(outcome: WriteOutcome): readonly OwnerKeyWithDependents[] | null {
   return 'owners' in outcome ? (outcome as BlockedOutcome).owners : null;
 }
 
@@ -63,10 +63,10 @@ export function hasDependentKeys(marker: Row | null): boolean {
  */
 export function dependsOnAnyOwner(
   key: Uint8Array,
-  owners: readonly BlockingOwner[],
+  owners: readonly OwnerKeyWithDependents[],
   state: KeyState,
 ): boolean {
-  const owner = currentExpiry(key, state)?.owner;
+  const owner = getCurrentExpiryRecord(key, state)?.owner;
   return owner !== undefined && owners.some((each) => toKeyString(each.key) === owner);
 }
 
@@ -74,18 +74,18 @@ export function dependsOnAnyOwner(
  * Returns the changes that make `key` a dependent of `owner`. Returns null if the owner does not exist, has
  * expired or is itself a dependent, or if `key` has dependents.
  */
-export function attachDependent(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] | null {
+export function attachDependentKey(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] | null {
   const { version, logTime } = state.evaluation;
-  const ownerExpiry = currentExpiry(owner, state);
+  const ownerExpiry = getCurrentExpiryRecord(owner, state);
   const isUnusable = ownerExpiry !== null && (ownerExpiry.owner !== undefined || ownerExpiry.at <= logTime);
   if (state.of(owner) === null || isUnusable || state.of(dependentsMarkerKey(key)) !== null) return null;
-  const before = storedExpiry(key, state);
+  const before = getStoredExpiryRecord(key, state);
   const expiry = formatExpiryRecord({ at: 0, ttlMs: 0, version, owner: toKeyString(owner) });
   return [
-    putChange(expiryRecordKey(key), expiry, before === null),
-    putChange(dependentRecordKey(owner, key), noValue, true),
-    putChange(dependentsMarkerKey(owner), noValue, state.of(dependentsMarkerKey(owner)) === null),
-    ...(before === null || before.owner !== undefined ? [] : [deleteChange(expiryIndexKey(before.at, key))]),
+    buildPutChange(expiryRecordKey(key), expiry, before === null),
+    buildPutChange(dependentRecordKey(owner, key), emptyValueBytes, true),
+    buildPutChange(dependentsMarkerKey(owner), emptyValueBytes, state.of(dependentsMarkerKey(owner)) === null),
+    ...(before === null || before.owner !== undefined ? [] : [buildDeleteChange(expiryIndexKey(before.at, key))]),
   ];
 }
 
@@ -93,11 +93,11 @@ export function attachDependent(key: Uint8Array, owner: Uint8Array, state: KeySt
  * Returns the changes that delete `key` because its owner key is being deleted. If `key` has since been
  * overwritten and no longer belongs to `owner`, only obsolete internal records are deleted.
  */
-export function deleteDependent(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] {
-  const expiry = storedExpiry(key, state);
-  if (expiry?.owner !== toKeyString(owner)) return [deleteChange(dependentRecordKey(owner, key))];
-  const records = [deleteChange(expiryRecordKey(key)), deleteChange(dependentRecordKey(owner, key))];
-  return isSameVersion(state.of(key)?.version, expiry.version) ? [deleteChange(key), ...records] : records;
+export function deleteDependentKey(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] {
+  const expiry = getStoredExpiryRecord(key, state);
+  if (expiry?.owner !== toKeyString(owner)) return [buildDeleteChange(dependentRecordKey(owner, key))];
+  const records = [buildDeleteChange(expiryRecordKey(key)), buildDeleteChange(dependentRecordKey(owner, key))];
+  return isSameVersion(state.of(key)?.version, expiry.version) ? [buildDeleteChange(key), ...records] : records;
 }
 
 /**
@@ -105,18 +105,18 @@ export function deleteDependent(key: Uint8Array, owner: Uint8Array, state: KeySt
  * revive it while its dependent keys are being deleted. Returns null if the key has been renewed or has not
  * expired.
  */
-export function sealExpiredOwner(key: Uint8Array, at: number, state: KeyState): Change[] | null {
-  const expiry = currentExpiry(key, state);
+export function blockExpiredOwnerRenewal(key: Uint8Array, at: number, state: KeyState): Change[] | null {
+  const expiry = getCurrentExpiryRecord(key, state);
   if (expiry?.at !== at || at > state.evaluation.logTime) return null;
   if (expiry.ttlMs === 0) return [];
-  return [putChange(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), false)];
+  return [buildPutChange(expiryRecordKey(key), formatExpiryRecord({ ...expiry, ttlMs: 0 }), false)];
 }
 
 /**
  * Returns whether the key has expired and can no longer be renewed, because its dependent keys are being
- * deleted (see {@link sealExpiredOwner}).
+ * deleted (see {@link blockExpiredOwnerRenewal}).
  */
-export function isOwnerSealed(key: Uint8Array, state: KeyState): boolean {
-  const expiry = currentExpiry(key, state);
+export function isOwnerRenewalBlocked(key: Uint8Array, state: KeyState): boolean {
+  const expiry = getCurrentExpiryRecord(key, state);
   return expiry !== null && expiry.owner === undefined && expiry.ttlMs === 0;
 }

@@ -1,10 +1,10 @@
 /** Decides which idempotency record applies to a write, and in which form a new record is written. */
 import { requestDigest, type EntryContent } from '../../protocol/wire/entry.js';
-import { isScopedRecordId, recordIdScope } from '../../protocol/model/idempotency.js';
+import { isPerKeyIdempotencyId, idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import type { Version, WriteOperation } from '../../protocol/model/operation.js';
 import { hasCapability } from '../../protocol/model/boot-id.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { Leader } from '../state/leader.js';
+import type { LeaderState } from '../state/leader.js';
 
 /** An idempotency record: the stored outcome of a write. */
 export interface IdempotencyRecord {
@@ -38,25 +38,25 @@ const noRecord: RecordIdentity = { idempotencyKey: '', digest: 0 };
  * Returns the sequence number of the log entry that has this write's idempotency key, or undefined if there
  * is none among the entries not yet applied to the table.
  */
-export function unappliedRecordSeq(
-  leader: Leader,
+export function findUnappliedIdempotencySeq(
+  leader: LeaderState,
   operation: WriteOperation,
   { recordId, reply }: IdempotencyLookup,
 ): number | undefined {
-  const seq = leader.idempotency.get(recordIdScope(recordId));
+  const seq = leader.idempotency.get(idempotencyLookupId(recordId));
   // An unscoped record may belong to another data key, so a scoped record takes precedence.
-  if (seq !== undefined || (reply !== null && isScopedRecordId(reply.idempotencyKey))) return seq;
+  if (seq !== undefined || (reply !== null && isPerKeyIdempotencyId(reply.idempotencyKey))) return seq;
   return leader.idempotency.get(operation.idempotencyKey);
 }
 
 /** Returns whether a write is a retry of the request that created a record. */
-export function isRetryOf(
+export function isRetryOfRecordedWrite(
   context: ReplicaContext,
   record: RecordIdentity,
   operation: WriteOperation,
   { recordId }: IdempotencyLookup,
 ): boolean {
-  if (isScopedRecordId(record.idempotencyKey)) return record.idempotencyKey === recordId;
+  if (isPerKeyIdempotencyId(record.idempotencyKey)) return record.idempotencyKey === recordId;
   return record.digest === requestDigest(operation, context.checksum);
 }
 

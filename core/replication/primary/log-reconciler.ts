@@ -8,9 +8,9 @@ import type { WorkerId } from '../../ring/ring-record.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { findLastCommonPosition } from './divergence.js';
-import type { Leader, FollowerProgress } from '../state/leader.js';
-import { epochStartsMax } from '../state/partition-log.js';
-import { entryBytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
+import type { LeaderState, FollowerProgress } from '../state/leader.js';
+import { maxRetainedEpochStarts } from '../state/partition-log.js';
+import { sumEntryBytesUpToSeq, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
 
 const partBytes = 1024 * 1024;
 
@@ -19,7 +19,7 @@ type Report = PeerMessageOf<'report'>;
 /** A log sync that a leader is sending to one follower or learner. */
 interface SyncJob {
   replica: Replica;
-  leader: Leader;
+  leader: LeaderState;
   progress: FollowerProgress;
   number: number;
   cutTo: number;
@@ -40,7 +40,7 @@ export class LogReconciler {
     private readonly snapshots: SnapshotSender,
   ) {}
 
-  report(message: Report, replica: Replica, leader: Leader, progress: FollowerProgress): void {
+  report(message: Report, replica: Replica, leader: LeaderState, progress: FollowerProgress): void {
     if (!leader.ready || progress.state === 'distrusted') return;
     const cutTo = this.cutFor(message, replica, progress);
     if (message.wantsSnapshot) {
@@ -132,7 +132,7 @@ export class LogReconciler {
     // After a snapshot, there may be no entries to send, only the completion flag.
     const complete = job.sentSeq >= job.throughSeq;
     const waiting = complete ? [] : replica.log.slice(job.sentSeq, job.throughSeq);
-    if (waiting !== null) return this.send(job, takeEntriesWithin(waiting, bytesMax));
+    if (waiting !== null) return this.send(job, takeEntriesUpToBytes(waiting, bytesMax));
     this.context.emit({
       type: 'readLog',
       partition: replica.partition,
@@ -151,7 +151,7 @@ export class LogReconciler {
     const { replica, leader, progress } = job;
     const previousSeq = job.sentSeq;
     job.sentSeq += entries.length;
-    const bytes = entryBytesUpTo(Infinity, entries);
+    const bytes = sumEntryBytesUpToSeq(Infinity, entries);
     job.bytes += bytes;
     this.context.stats.catchUpBytesSent += bytes;
     const last = job.sentSeq >= job.throughSeq;
@@ -165,7 +165,7 @@ export class LogReconciler {
       previousSeq,
       entries: entries.map((entry) => entry.bytes),
       last,
-      epochStarts: last ? replica.log.durable.epochStarts.slice(-epochStartsMax) : [],
+      epochStarts: last ? replica.log.durable.epochStarts.slice(-maxRetainedEpochStarts) : [],
       snapshotNumber: job.snapshotNumber,
     });
     if (!last) this.sendPart(job);

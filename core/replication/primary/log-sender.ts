@@ -10,9 +10,9 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import { fullyReplicatedSeq } from '../table/applier.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext, PeerState } from '../state/replica-context.js';
-import type { Leader, FollowerProgress } from '../state/leader.js';
-import { entryBytesUpTo, takeEntriesWithin, type Replica } from '../state/replica.js';
-import { recordLag } from '../state/replica-lag.js';
+import type { LeaderState, FollowerProgress } from '../state/leader.js';
+import { sumEntryBytesUpToSeq, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
+import { recordFollowerLag } from '../state/replica-lag.js';
 import type { Leadership } from '../roles/leadership.js';
 import type { WriteHandler } from './writes.js';
 
@@ -44,7 +44,7 @@ export class LogSender {
    * Submits new entries to the local log and sends them to all followers. Also starts a confirmation round if
    * a read is waiting for one.
    */
-  flush(replica: Replica, leader: Leader): void {
+  flush(replica: Replica, leader: LeaderState): void {
     if (replica.stalled || !leader.ready) return;
     this.appendLocally(replica, leader);
     const round = leader.wantsRound;
@@ -58,7 +58,7 @@ export class LogSender {
     }
   }
 
-  private appendLocally(replica: Replica, leader: Leader): void {
+  private appendLocally(replica: Replica, leader: LeaderState): void {
     if (leader.loggedSeq >= replica.log.lastSeq) return;
     const entries = replica.log.slice(leader.loggedSeq);
     if (entries === null) return;
@@ -88,7 +88,7 @@ export class LogSender {
    * Only entries that were submitted to the local log are sent. A leader that steps down can therefore safely
    * report all later entries as not applied.
    */
-  private sendNext(replica: Replica, leader: Leader, progress: FollowerProgress, empty: boolean): void {
+  private sendNext(replica: Replica, leader: LeaderState, progress: FollowerProgress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
     const isPaused =
       this.context.now < progress.retryAt || !this.context.diskPressure.mayFill(leader, progress.id);
@@ -105,8 +105,8 @@ export class LogSender {
 
   private sendable(replica: Replica, progress: FollowerProgress, waiting: Entry[]): Entry[] {
     const bytesMax = progress.refusedEntries ? probeEntriesBytesMax : messageEntriesBytesMax;
-    const entries = takeEntriesWithin(waiting, bytesMax);
-    const bytes = entryBytesUpTo(Infinity, entries);
+    const entries = takeEntriesUpToBytes(waiting, bytesMax);
+    const bytes = sumEntryBytesUpToSeq(Infinity, entries);
     return bytes < largeValueThresholdBytes || this.mayTake(replica, progress, bytes) ? entries : [];
   }
 
@@ -123,10 +123,10 @@ export class LogSender {
     }
   }
 
-  sendAppend(replica: Replica, leader: Leader, progress: FollowerProgress, entries: Entry[]): void {
+  sendAppend(replica: Replica, leader: LeaderState, progress: FollowerProgress, entries: Entry[]): void {
     const previousSeq = progress.nextSeq - 1;
     progress.nextSeq += entries.length;
-    this.context.stats.catchUpBytesSent += entryBytesUpTo(replica.log.commitSeq, entries);
+    this.context.stats.catchUpBytesSent += sumEntryBytesUpToSeq(replica.log.commitSeq, entries);
     progress.sentAt = this.context.now;
     progress.sentCommitSeq = replica.log.commitSeq;
     leader.round += 1;
@@ -149,13 +149,13 @@ export class LogSender {
    * confirms it as primary: it serves no reads before then, and a lease would delay the next leader change if
    * its reconfiguration fails.
    */
-  private wantsLease(replica: Replica, leader: Leader): boolean {
+  private wantsLease(replica: Replica, leader: LeaderState): boolean {
     if (!leader.active) return false;
     return replica.releasedEpoch < leader.epoch || !isRuleEnabled('no-lease-after-release');
   }
 
   /** Reads entries from disk for a follower that needs entries which are no longer in memory. */
-  private readFromDisk(replica: Replica, leader: Leader, progress: FollowerProgress): void {
+  private readFromDisk(replica: Replica, leader: LeaderState, progress: FollowerProgress): void {
     const fromSeq = progress.nextSeq;
     if (fromSeq <= replica.log.durable.baseSeq) return this.snapshots.offer(replica, leader, progress);
     if (!this.mayTake(replica, progress, messageEntriesBytesMax)) return;
@@ -174,7 +174,7 @@ export class LogSender {
     });
   }
 
-  ack(message: PeerMessageOf<'ack'>, replica: Replica, leader: Leader, progress: FollowerProgress): void {
+  ack(message: PeerMessageOf<'ack'>, replica: Replica, leader: LeaderState, progress: FollowerProgress): void {
     // Reordered responses can make a follower appear to have lost entries. It is trusted again only when it
     // acknowledges its earlier position.
     if (progress.state === 'distrusted' && message.durableSeq < progress.matchSeq) return;
@@ -213,7 +213,7 @@ export class LogSender {
   refusal(
     message: PeerMessageOf<'refusal'>,
     replica: Replica,
-    leader: Leader,
+    leader: LeaderState,
     progress: FollowerProgress,
   ): void {
     if (message.reason === 'promised') return;
@@ -239,7 +239,7 @@ export class LogSender {
    * Stops sending entries to a follower that has rejected them as busy. The follower receives only heartbeats
    * until the next read lease renewal.
    */
-  private backOff(progress: FollowerProgress, leader: Leader): void {
+  private backOff(progress: FollowerProgress, leader: LeaderState): void {
     const { readLeaseRenewIntervalMs } = this.context.limits;
     progress.refusedEntries = true;
     progress.retryAt =
@@ -252,7 +252,7 @@ export class LogSender {
    * Stops replicating to a follower that has fewer entries than it previously acknowledged, which means that
    * its disk has lost data.
    */
-  private distrust(replica: Replica, leader: Leader, progress: FollowerProgress): void {
+  private distrust(replica: Replica, leader: LeaderState, progress: FollowerProgress): void {
     if (!isRuleEnabled('lost-acks-detected')) return;
     this.snapshots.end(progress);
     progress.state = 'distrusted';
@@ -264,7 +264,7 @@ export class LogSender {
     this.sendLostEntries(replica, leader, progress);
   }
 
-  private sendLostEntries({ partition }: Replica, { epoch }: Leader, progress: FollowerProgress): void {
+  private sendLostEntries({ partition }: Replica, { epoch }: LeaderState, progress: FollowerProgress): void {
     this.context.send(progress.id, { type: 'lostEntries', partition, epoch, seq: progress.matchSeq });
   }
 
@@ -272,7 +272,7 @@ export class LogSender {
    * Returns the sender's replication progress, or null unless the sender is trusted and has the local store
    * that the configuration lists.
    */
-  progressOf(from: WorkerId, leader: Leader): FollowerProgress | null {
+  progressOf(from: WorkerId, leader: LeaderState): FollowerProgress | null {
     const progress = leader.peers.get(from);
     const peer = this.context.peers.get(from);
     if (progress === undefined || peer === undefined || peer.distrusted) return null;
@@ -284,7 +284,7 @@ export class LogSender {
    * Returns whether heartbeats to a follower can slow down: there were no recent reads, and the follower has
    * all entries and has been sent the commit position.
    */
-  private isIdle(replica: Replica, leader: Leader, progress: FollowerProgress): boolean {
+  private isIdle(replica: Replica, leader: LeaderState, progress: FollowerProgress): boolean {
     if (!leader.active || progress.state !== 'inSync' || progress.sentCommitSeq < replica.log.commitSeq)
       return false;
     const { now, limits } = this.context;
@@ -296,7 +296,7 @@ export class LogSender {
    * misses deletes too, so it cannot free space, but a snapshot may fit if the partition has shrunk. No offer
    * is made while this worker is sending another snapshot.
    */
-  private reofferSnapshot(replica: Replica, leader: Leader, progress: FollowerProgress): void {
+  private reofferSnapshot(replica: Replica, leader: LeaderState, progress: FollowerProgress): void {
     const { now, diskPressure, activeTransfers } = this.context;
     if (!leader.active || progress.state !== 'inSync' || now < progress.reofferAt) return;
     if (activeTransfers > 0 || diskPressure.mayFill(leader, progress.id)) return;
@@ -307,11 +307,11 @@ export class LogSender {
   }
 
   /** Renews read leases, propagates the commit position, and resends unacknowledged entries. */
-  tick(replica: Replica, leader: Leader): void {
+  tick(replica: Replica, leader: LeaderState): void {
     if (!leader.ready) return;
     const { now, limits } = this.context;
     for (const progress of leader.peers.values()) {
-      recordLag(replica, progress, now);
+      recordFollowerLag(replica, progress, now);
       const { nextPart } = progress;
       progress.nextPart = null;
       nextPart?.();

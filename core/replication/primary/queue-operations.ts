@@ -10,16 +10,16 @@
 import { toKeyString } from '../../protocol/wire/entry.js';
 import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax } from '../../protocol/model/expiry.js';
 import {
-  attemptsKey,
-  attemptsExpiryName,
-  attemptsRetentionMs,
+  jobAttemptCountKey,
+  jobAttemptsExpiryName,
+  jobAttemptCountRetentionMs,
   isJobDelayRecord,
   parseJobRecord,
   toExpiryRecord,
   type JobRecord,
 } from '../../protocol/model/job-records.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
-import { claimKey, claimExpiryName, deadLetterKey, originalJobKey } from '../../protocol/model/queue.js';
+import { jobClaimRecordKey, jobClaimExpiryName, deadLetterKey, deadLetterToJobKey } from '../../protocol/model/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import type { TransactionOperation, TransactionRow } from '../../protocol/model/transaction.js';
@@ -29,13 +29,13 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import {
   isSameVersion,
   preserveExpiry,
-  deleteChange,
+  buildDeleteChange,
   replaceExpiry,
-  type EvaluationContext,
+  type TransactionContext,
   type KeyState,
-  currentExpiry,
-  storedExpiry,
-  noValue,
+  getCurrentExpiryRecord,
+  getStoredExpiryRecord,
+  emptyValueBytes,
   type Change,
 } from './ttl-operations.js';
 
@@ -83,7 +83,7 @@ export function enqueueJob(operation: TransactionOperation, job: Uint8Array, sta
   const { contentType, value, by } = operation;
   const { evaluation } = state;
   const isDelayed = by > 0 && isRuleEnabled('delayed-job-not-early');
-  const delay = isDelayed ? writeRecord(claimExpiryName(job), null, by, undelivered, evaluation) : [];
+  const delay = isDelayed ? writeRecord(jobClaimExpiryName(job), null, by, undelivered, evaluation) : [];
   return {
     changes: [{ kind: 'put', created: true, key: job, contentType, value }, ...delay],
     row: keyRow(job, evaluation),
@@ -113,10 +113,10 @@ export function claimJob(operation: TransactionOperation, job: Uint8Array, state
 
 /** Extends the claim on the current version of a job, but never shortens it. Returns null if there is none. */
 export function renewClaim(job: Uint8Array, ttlMs: number, state: KeyState): Change[] | null {
-  const held = currentExpiry(job, state, claimExpiryName(job));
+  const held = getCurrentExpiryRecord(job, state, jobClaimExpiryName(job));
   if (held === null || isJobDelayRecord(held)) return null;
   const at = Math.max(held.at, Math.ceil(state.evaluation.logTime) + ttlMs);
-  return replaceExpiry(claimExpiryName(job), held, { ...held, at, ttlMs });
+  return replaceExpiry(jobClaimExpiryName(job), held, { ...held, at, ttlMs });
 }
 
 /**
@@ -127,16 +127,16 @@ export function renewClaim(job: Uint8Array, ttlMs: number, state: KeyState): Cha
  * that the delivery does not count as an attempt.
  */
 export function releaseJob({ key: job, by: at, value }: TransactionOperation, state: JobState): JobChanges {
-  const stored = state.of(claimKey(job));
+  const stored = state.of(jobClaimRecordKey(job));
   const held = stored === null ? null : parseJobRecord(stored.value);
   const wasRenewed = at !== 0 && held?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
   if (held === null || wasRenewed)
-    return { changes: at === 0 ? [] : [deleteChange(expiryIndexKey(at, claimExpiryName(job)))] };
+    return { changes: at === 0 ? [] : [buildDeleteChange(expiryIndexKey(at, jobClaimExpiryName(job)))] };
   if (at > state.evaluation.logTime) return { changes: [] };
   const current = state.of(job);
   // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
   if (current === null || !isSameVersion(current.version, held.version))
-    return { changes: at === 0 ? [] : removeRecord(claimExpiryName(job), state) };
+    return { changes: at === 0 ? [] : removeRecord(jobClaimExpiryName(job), state) };
   const target = { job, current, state };
   if (value.length > 0 && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
   return deadLetterIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
@@ -151,7 +151,7 @@ export function deferJob({ key: job, by, value, min }: TransactionOperation, sta
   const current = state.of(job);
   if (current === null) return { changes: [] };
   const target = { job, current, state };
-  const held = recordFor(current, state.of(claimKey(job)));
+  const held = recordFor(current, state.of(jobClaimRecordKey(job)));
   const attempts = Math.max(attemptsOf(target), min ?? 0);
   const delayMs = value.length > 0 ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : by;
   return deadLetterIfExhausted(target, held && { ...held, attempts }) ?? delay(target, delayMs, attempts);
@@ -159,13 +159,13 @@ export function deferJob({ key: job, by, value, min }: TransactionOperation, sta
 
 /** Delays a job that an earlier operation of the transaction has written, by `by` milliseconds. */
 export function delayWrittenJob({ key: job, by }: TransactionOperation, state: JobState): JobChanges {
-  const stored = state.of(claimKey(job));
-  return { changes: writeRecord(claimExpiryName(job), stored, by, undelivered, state.evaluation) };
+  const stored = state.of(jobClaimRecordKey(job));
+  return { changes: writeRecord(jobClaimExpiryName(job), stored, by, undelivered, state.evaluation) };
 }
 
 /** Moves a dead-lettered job back to its original key. Returns null if it cannot, or if that key exists. */
 export function redriveJob(job: Uint8Array, state: JobState): JobChanges | null {
-  const [current, original] = [state.of(job), originalJobKey(job)];
+  const [current, original] = [state.of(job), deadLetterToJobKey(job)];
   if (current === null || original === null || state.of(original) !== null) return null;
   const changes = move({ job, current, state }, original);
   return changes === null ? null : { changes, row: keyRow(original, state.evaluation) };
@@ -190,7 +190,7 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
   const moved = move(target, key);
   // A job that cannot be moved stays in the queue, and must not block it.
   if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
-  const changes = [...moved, ...removeRecord(claimExpiryName(job), state)];
+  const changes = [...moved, ...removeRecord(jobClaimExpiryName(job), state)];
   return { changes, row: keyRow(key, state.evaluation), isDeadLettered: true };
 }
 
@@ -200,16 +200,16 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
  * to the job's current key.
  */
 function move({ job, current, state }: Target, key: Uint8Array): Change[] | null {
-  const expiry = currentExpiry(job, state);
+  const expiry = getCurrentExpiryRecord(job, state);
   if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
   if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
   if (state.isNamed(toKeyString(key))) return null;
   const { contentType, value } = current;
   const created: Change = { kind: 'put', created: true, key, contentType, value };
-  const changes = isRuleEnabled('dead-letter-keeps-job') ? [deleteChange(job), created] : [deleteChange(job)];
+  const changes = isRuleEnabled('dead-letter-keeps-job') ? [buildDeleteChange(job), created] : [buildDeleteChange(job)];
   if (expiry === null) return changes;
   const moved = { ...expiry, version: state.evaluation.version };
-  return [...changes, ...replaceExpiry(key, storedExpiry(key, state), moved)];
+  return [...changes, ...replaceExpiry(key, getStoredExpiryRecord(key, state), moved)];
 }
 
 function delay(target: Target, delayMs: number, attempts: number): JobChanges {
@@ -225,17 +225,17 @@ function delay(target: Target, delayMs: number, attempts: number): JobChanges {
 function hold({ job, state }: Target, ttlMs: number, progress: Progress, version: Version): Change[] {
   const evaluation = { ...state.evaluation, version };
   return [
-    ...writeRecord(claimExpiryName(job), state.of(claimKey(job)), ttlMs, progress, evaluation),
-    ...removeRecord(attemptsExpiryName(job), state),
+    ...writeRecord(jobClaimExpiryName(job), state.of(jobClaimRecordKey(job)), ttlMs, progress, evaluation),
+    ...removeRecord(jobAttemptsExpiryName(job), state),
   ];
 }
 
 function makeAvailable(target: Target, attempts: number): JobChanges {
   const { job, state } = target;
-  const changes = [...removeRecord(claimExpiryName(job), state), ...rewrite(target)];
+  const changes = [...removeRecord(jobClaimExpiryName(job), state), ...rewrite(target)];
   if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
-  const [stored, progress] = [state.of(attemptsKey(job)), { attempts, delivery: null }];
-  const count = writeRecord(attemptsExpiryName(job), stored, attemptsRetentionMs, progress, state.evaluation);
+  const [stored, progress] = [state.of(jobAttemptCountKey(job)), { attempts, delivery: null }];
+  const count = writeRecord(jobAttemptsExpiryName(job), stored, jobAttemptCountRetentionMs, progress, state.evaluation);
   return { changes: [...changes, ...count] };
 }
 
@@ -250,7 +250,7 @@ function rewrite({ job, current, state }: Target): Change[] {
 
 function attemptsOf({ job, current, state }: Target): number {
   const record =
-    recordFor(current, state.of(claimKey(job))) ?? recordFor(current, state.of(attemptsKey(job)));
+    recordFor(current, state.of(jobClaimRecordKey(job))) ?? recordFor(current, state.of(jobAttemptCountKey(job)));
   return record?.attempts ?? 0;
 }
 
@@ -268,18 +268,18 @@ function writeRecord(
   stored: Row | null,
   ttlMs: number,
   progress: Progress,
-  { logTime, version }: EvaluationContext,
+  { logTime, version }: TransactionContext,
 ): Change[] {
   const record = { at: Math.ceil(logTime) + ttlMs, ttlMs, version, ...progress };
   return replaceExpiry(name, stored === null ? null : parseJobRecord(stored.value), toExpiryRecord(record));
 }
 
 function removeRecord(name: Uint8Array, state: KeyState): Change[] {
-  const record = storedExpiry(name, state);
+  const record = getStoredExpiryRecord(name, state);
   if (record === null) return [];
-  return [deleteChange(expiryRecordKey(name)), deleteChange(expiryIndexKey(record.at, name))];
+  return [buildDeleteChange(expiryRecordKey(name)), buildDeleteChange(expiryIndexKey(record.at, name))];
 }
 
-function keyRow(key: Uint8Array, { version }: EvaluationContext): TransactionRow {
-  return { key, version, contentType: '', value: noValue };
+function keyRow(key: Uint8Array, { version }: TransactionContext): TransactionRow {
+  return { key, version, contentType: '', value: emptyValueBytes };
 }

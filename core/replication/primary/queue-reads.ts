@@ -4,27 +4,27 @@
 import { findKeyChange } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
 import { parseExpiryRecord } from '../../protocol/model/expiry.js';
-import { endOfPrefix, type KeyRange } from '../../protocol/model/key-range.js';
+import { prefixUpperBound, type KeyRange } from '../../protocol/model/key-range.js';
 import type { Version } from '../../protocol/model/operation.js';
 import {
   keyStringToBytes,
   claimRecordPrefix,
   belongsToQueue,
-  jobRangeFrom,
+  jobKeyRangeFromNumber,
 } from '../../protocol/model/queue.js';
-import type { TableRange } from '../../protocol/messages/range-read.js';
+import type { TableRangeResult } from '../../protocol/messages/range-read.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { QueueCache, type UnclaimedJobs } from '../state/unclaimed-jobs.js';
-import type { Leader } from '../state/leader.js';
+import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { isSameVersion } from './ttl-operations.js';
 
 /** The table rows for one key range of a queue. */
-export interface StoredJobs {
-  jobs: TableRange;
+export interface StoredJobRows {
+  jobs: TableRangeResult;
   /** The records of the consumers' claims on the jobs in the same key range, including their values. */
-  claims: TableRange;
+  claims: TableRangeResult;
 }
 
 /** Fills and queries the primary's cache of unclaimed jobs and last job numbers. */
@@ -37,14 +37,14 @@ export class QueueReader {
    */
   unread(partition: number, queue: Uint8Array): KeyRange | null {
     const from = this.jobsOf(partition, queue)?.readFrom ?? null;
-    return from === null ? null : { start: keyStringToBytes(from), end: endOfPrefix(queue) };
+    return from === null ? null : { start: keyStringToBytes(from), end: prefixUpperBound(queue) };
   }
 
   /**
    * Caches the unclaimed jobs among the table rows in `stored`. The rows must cover the range that {@link
    * unread} returned, and must have been read in the same event loop iteration.
    */
-  found(partition: number, queue: Uint8Array, stored: StoredJobs): void {
+  found(partition: number, queue: Uint8Array, stored: StoredJobRows): void {
     const replica = this.context.replicas.get(partition);
     const jobs = this.jobsOf(partition, queue);
     const start = jobs?.readFrom ?? null;
@@ -76,7 +76,7 @@ export class QueueReader {
     if (uncached().length === 0) return;
     tails.evictIfFull();
     const missing = uncached();
-    const stored = missing.flatMap((queue) => lastKeys(jobRangeFrom(queue, log.lastSeq + 1)));
+    const stored = missing.flatMap((queue) => lastKeys(jobKeyRangeFromNumber(queue, log.lastSeq + 1)));
     tails.load(missing.map(toKeyString), [...stored, ...leader.unapplied.keys()]);
   }
 
@@ -93,7 +93,7 @@ export class QueueReader {
  * Returns the job key up to which both the jobs and their claims have been read from the table. Returns null
  * if both reads reached the end of the queue.
  */
-function endOf({ jobs, claims }: StoredJobs): string | null {
+function endOf({ jobs, claims }: StoredJobRows): string | null {
   const ends = [
     ...(jobs.next === null ? [] : [toKeyString(jobs.next)]),
     ...(claims.next === null ? [] : [toKeyString(claims.next).slice(claimRecordPrefix.length)]),
@@ -104,8 +104,8 @@ function endOf({ jobs, claims }: StoredJobs): string | null {
 /** Returns the sorted keys of the unclaimed jobs, as `toKeyString` strings. */
 function freeIn(
   { log }: Replica,
-  leader: Leader,
-  { jobs, claims }: StoredJobs,
+  leader: LeaderState,
+  { jobs, claims }: StoredJobRows,
   isInPart: (job: string) => boolean,
 ): string[] {
   const versions = new Map(jobs.rows.map(({ key, version }) => [toKeyString(key), version]));

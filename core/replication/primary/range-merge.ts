@@ -3,14 +3,14 @@
  * in the same event loop iteration; otherwise a key could be missing from both.
  */
 import type { KeyRange } from '../../protocol/model/key-range.js';
-import { findKeyChange, type EntryChange } from '../../protocol/wire/entry-changes.js';
+import { findKeyChange, type LogEntryChange } from '../../protocol/wire/entry-changes.js';
 import { toKeyString, type Entry } from '../../protocol/wire/entry.js';
 import {
   truncateRangeChunk,
   type RangeChunk,
-  type RangeRead,
+  type PartitionRangeRead,
   type RangeRow,
-  type TableRange,
+  type TableRangeResult,
 } from '../../protocol/messages/range-read.js';
 
 /**
@@ -23,12 +23,12 @@ export interface UnappliedKeyEntries {
 }
 
 /** The committed but unapplied entries of a key range, by `toKeyString` of their key. */
-export type UnappliedByKey = ReadonlyMap<string, UnappliedKeyEntries>;
+export type UnappliedEntriesByKey = ReadonlyMap<string, UnappliedKeyEntries>;
 
 const noValue = new Uint8Array(0);
 
 /** Returns a predicate that tests whether a `toKeyString` string is in the range. */
-export function rangePredicate({ start, end }: KeyRange): (key: string) => boolean {
+export function createKeyRangePredicate({ start, end }: KeyRange): (key: string) => boolean {
   const first = toKeyString(start);
   const behind = end === null ? null : toKeyString(end);
   return (key) => key >= first && (behind === null || key < behind);
@@ -39,7 +39,7 @@ export function rangePredicate({ start, end }: KeyRange): (key: string) => boole
  *
  * @param recent - The unapplied entries by `toKeyString`. All keys must be in the requested range.
  */
-export function mergeRange(table: TableRange, recent: UnappliedByKey, read: RangeRead): RangeChunk {
+export function mergeRowsWithUnapplied(table: TableRangeResult, recent: UnappliedEntriesByKey, read: PartitionRangeRead): RangeChunk {
   const isRead = isReadPart(table, read);
   if (read.wanted === 'count') return { rows: [], count: countOf(table, recent, isRead), next: table.next };
   const found =
@@ -59,13 +59,13 @@ export function mergeRange(table: TableRange, recent: UnappliedByKey, read: Rang
  * Returns a predicate that tests whether the table read got as far as a key. Keys beyond that point are left
  * to the next page.
  */
-function isReadPart({ next }: TableRange, { isReverse }: RangeRead): (key: string) => boolean {
+function isReadPart({ next }: TableRangeResult, { isReverse }: PartitionRangeRead): (key: string) => boolean {
   if (next === null) return () => true;
   const place = toKeyString(next);
   return (key) => (isReverse ? key >= place : key < place);
 }
 
-function countOf({ count }: TableRange, recent: UnappliedByKey, isRead: (key: string) => boolean): number {
+function countOf({ count }: TableRangeResult, recent: UnappliedEntriesByKey, isRead: (key: string) => boolean): number {
   let sum = count;
   for (const [key, { newest, oldest }] of recent) {
     if (!isRead(key)) continue;
@@ -76,12 +76,12 @@ function countOf({ count }: TableRange, recent: UnappliedByKey, isRead: (key: st
   return sum;
 }
 
-function rowOf({ key, version, contentType, value }: EntryChange, { wanted }: RangeRead): RangeRow {
+function rowOf({ key, version, contentType, value }: LogEntryChange, { wanted }: PartitionRangeRead): RangeRow {
   return { key, version, contentType, value: wanted === 'values' ? value : noValue };
 }
 
 /** A row together with its key as a string, which is precomputed to speed up sorting. */
-export interface KeyedRow {
+export interface RowWithSortKey {
   row: RangeRow;
   text: string;
 }
@@ -91,7 +91,7 @@ function sortRows(rows: readonly RangeRow[], isReverse: boolean): RangeRow[] {
   return sortKeyedRows(keyed, isReverse);
 }
 
-export function sortKeyedRows(named: KeyedRow[], isReverse: boolean): RangeRow[] {
+export function sortKeyedRows(named: RowWithSortKey[], isReverse: boolean): RangeRow[] {
   const sign = isReverse ? -1 : 1;
   named.sort((a, b) => (a.text < b.text ? -sign : a.text > b.text ? sign : 0));
   return named.map(({ row }) => row);

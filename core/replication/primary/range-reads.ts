@@ -4,20 +4,20 @@
  * read.
  */
 import { assert } from '../../assert.js';
-import { changedKeys } from '../../protocol/wire/entry-changes.js';
-import type { RangeOutcome, RangeRead, TableRange } from '../../protocol/messages/range-read.js';
+import { keysChangedByEntry } from '../../protocol/wire/entry-changes.js';
+import type { RangeReadOutcome, PartitionRangeRead, TableRangeResult } from '../../protocol/messages/range-read.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { Leader, UnappliedEntry } from '../state/leader.js';
+import type { LeaderState, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { mergeRange, rangePredicate, type UnappliedByKey, type UnappliedKeyEntries } from './range-merge.js';
-import { isServing } from './read-lease.js';
-import { readableSeq, type ReadHandler } from './reads.js';
+import { mergeRowsWithUnapplied, createKeyRangePredicate, type UnappliedEntriesByKey, type UnappliedKeyEntries } from './range-merge.js';
+import { isServingPrimary } from './read-lease.js';
+import { highestReadableSeq, type ReadHandler } from './reads.js';
 
-export type RangeCallback = (outcome: RangeOutcome) => void;
+export type RangeReadCallback = (outcome: RangeReadOutcome) => void;
 
-const nothingRecent: UnappliedByKey = new Map();
+const nothingRecent: UnappliedEntriesByKey = new Map();
 
 export class RangeReader {
   constructor(
@@ -25,31 +25,31 @@ export class RangeReader {
     private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, read: RangeRead, table: TableRange, done: RangeCallback): void {
+  read(replica: Replica, read: PartitionRangeRead, table: TableRangeResult, done: RangeReadCallback): void {
     const { leader } = replica;
-    assert(leader !== null && isServing(replica), 'a linearizable read requires a serving primary');
+    assert(leader !== null && isServingPrimary(replica), 'a linearizable read requires a serving primary');
     const recent = isRuleEnabled('list-includes-unapplied')
       ? unappliedIn(replica, leader, read.range, table.appliedSeq)
       : nothingRecent;
-    const part = mergeRange(table, recent, read);
-    this.reads.confirm<RangeOutcome>(replica, leader, { type: 'found', ...part }, done);
+    const part = mergeRowsWithUnapplied(table, recent, read);
+    this.reads.confirm<RangeReadOutcome>(replica, leader, { type: 'found', ...part }, done);
   }
 
   /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
-  readAsReplica(replica: Replica, read: RangeRead, table: TableRange, done: RangeCallback): boolean {
+  readAsReplica(replica: Replica, read: PartitionRangeRead, table: TableRangeResult, done: RangeReadCallback): boolean {
     if (read.consistency !== 'eventual' || !this.reads.answersAsReplica(replica)) return false;
-    const part = mergeRange(table, committedIn(replica, read.range, table.appliedSeq), read);
+    const part = mergeRowsWithUnapplied(table, committedIn(replica, read.range, table.appliedSeq), read);
     this.context.answer(() => done({ type: 'found', ...part }));
     return true;
   }
 }
 
 /** Returns the committed but unapplied entries in a range, using the primary's index by key. */
-function unappliedIn(replica: Replica, leader: Leader, range: KeyRange, appliedSeq: number): UnappliedByKey {
+function unappliedIn(replica: Replica, leader: LeaderState, range: KeyRange, appliedSeq: number): UnappliedEntriesByKey {
   const recent = new Map<string, UnappliedKeyEntries>();
   if (leader.unapplied.size === 0) return recent;
-  const isInRange = rangePredicate(range);
-  const throughSeq = readableSeq(replica);
+  const isInRange = createKeyRangePredicate(range);
+  const throughSeq = highestReadableSeq(replica);
   for (const [key, first] of leader.unapplied) {
     if (!isInRange(key)) continue;
     let newest: UnappliedEntry | null = first;
@@ -68,12 +68,12 @@ function unappliedIn(replica: Replica, leader: Leader, range: KeyRange, appliedS
  * Returns the committed but unapplied entries in a range by scanning the log tail, which works on any
  * replica.
  */
-function committedIn(replica: Replica, range: KeyRange, appliedSeq: number): UnappliedByKey {
+function committedIn(replica: Replica, range: KeyRange, appliedSeq: number): UnappliedEntriesByKey {
   const recent = new Map<string, UnappliedKeyEntries>();
-  const isInRange = rangePredicate(range);
+  const isInRange = createKeyRangePredicate(range);
   for (let seq = appliedSeq + 1; seq <= replica.log.durableCommitSeq; seq += 1) {
     const entry = replica.log.unappliedAt(seq);
-    for (const key of changedKeys(entry))
+    for (const key of keysChangedByEntry(entry))
       if (isInRange(key)) recent.set(key, { newest: entry, oldest: recent.get(key)?.oldest ?? entry });
   }
   return recent;

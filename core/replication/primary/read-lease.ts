@@ -7,7 +7,7 @@
  */
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { hasQuorumWhere, type Leader } from '../state/leader.js';
+import { hasQuorumMatching, type LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
 /**
@@ -21,7 +21,7 @@ export type ReadMode = (typeof readModes)[number];
  * Returns whether a replica may serve clients: the ring lists it as primary, it is synced in that epoch, and
  * it has promised no higher one.
  */
-export function isServing(replica: Replica): boolean {
+export function isServingPrimary(replica: Replica): boolean {
   const leader = replica.leader;
   if (leader?.active !== true || replica.stalled || replica.deleting) return false;
   if (replica.promisedEpoch > leader.epoch && isRuleEnabled('fenced-primary-stops')) return false;
@@ -29,7 +29,7 @@ export function isServing(replica: Replica): boolean {
 }
 
 /** Returns whether the primary may serve a read now without a quorum round. */
-export function hasLease(context: ReplicaContext, replica: Replica, leader: Leader): boolean {
+export function hasReadLease(context: ReplicaContext, replica: Replica, leader: LeaderState): boolean {
   if (!isRuleEnabled('lease-for-reads')) return true;
   if (context.reads === 'quorum' && isRuleEnabled('quorum-reads-ignore-leases'))
     return leader.voters.length === 1;
@@ -37,25 +37,25 @@ export function hasLease(context: ReplicaContext, replica: Replica, leader: Lead
     return leader.voters.length === 1;
   }
   const now = isRuleEnabled('lease-checked-after-read') ? context.now : context.previousStepAt;
-  return hasQuorumWhere(leader, (progress) => progress.leaseUntil > now);
+  return hasQuorumMatching(leader, (progress) => progress.leaseUntil > now);
 }
 
 /**
  * Returns the time since this replica was last known to be the current primary, in milliseconds, or null if
  * that is unknown.
  */
-export function stalenessMs(context: ReplicaContext, replica: Replica, leader: Leader): number | null {
-  if (hasLease(context, replica, leader)) return 0;
+export function primaryStalenessMs(context: ReplicaContext, replica: Replica, leader: LeaderState): number | null {
+  if (hasReadLease(context, replica, leader)) return 0;
   const times = [...leader.peers.values()].map(({ ackedSentAt }) => ackedSentAt).sort((a, b) => b - a);
   const since =
-    times.find((at) => hasQuorumWhere(leader, ({ ackedSentAt }) => ackedSentAt >= at)) ?? -Infinity;
+    times.find((at) => hasQuorumMatching(leader, ({ ackedSentAt }) => ackedSentAt >= at)) ?? -Infinity;
   return since > context.leasesFrom ? Math.max(0, context.now - since) : null;
 }
 
 /**
  * Drops all read leases and staleness bounds after a clock anomaly, because the host may have been suspended.
  */
-export function dropLeases(context: ReplicaContext): void {
+export function dropReadLeases(context: ReplicaContext): void {
   context.leasesFrom = context.now;
   for (const replica of context.replicas.values()) {
     replica.freshAt = null;
@@ -68,7 +68,7 @@ export function dropLeases(context: ReplicaContext): void {
  * Returns the number of the first replication round that can confirm leadership for a read that arrives now.
  * Only messages sent after the read arrived count.
  */
-export function confirmingRound(leader: Leader): number {
+export function nextLeadershipCheckRound(leader: LeaderState): number {
   return isRuleEnabled('fresh-confirmation') ? leader.round + 1 : Math.min(leader.round, 1);
 }
 
@@ -76,6 +76,6 @@ export function confirmingRound(leader: Leader): number {
  * Returns whether a quorum has confirmed this leader by acknowledging replication round `round` or a later
  * one.
  */
-export function isRoundConfirmed(leader: Leader, round: number): boolean {
-  return hasQuorumWhere(leader, (progress) => progress.synced && progress.ackedRound >= round);
+export function isRoundAckedByQuorum(leader: LeaderState, round: number): boolean {
+  return hasQuorumMatching(leader, (progress) => progress.synced && progress.ackedRound >= round);
 }

@@ -5,22 +5,22 @@
  */
 import { assert } from '../../assert.js';
 import { findKeyChange } from '../../protocol/wire/entry-changes.js';
-import { entryContent, isMultiKeyEntry, toKeyString, type Entry } from '../../protocol/wire/entry.js';
+import { decodeEntryContent, isMultiKeyEntry, toKeyString, type Entry } from '../../protocol/wire/entry.js';
 import type {
   Operation,
   ReadOperation,
   ReadOutcome,
   Row,
-  NotApplied,
+  NotAppliedOutcome,
 } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { ReadCallback } from '../state/effect.js';
-import { latestUnappliedSeq, type Leader, type PendingRead } from '../state/leader.js';
+import { latestUnappliedSeq, type LeaderState, type PendingRead } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
-import { notApplied } from './admission.js';
-import { confirmingRound, stalenessMs, hasLease, isRoundConfirmed, isServing } from './read-lease.js';
+import { notAppliedOutcome } from './admission.js';
+import { nextLeadershipCheckRound, primaryStalenessMs, hasReadLease, isRoundAckedByQuorum, isServingPrimary } from './read-lease.js';
 
 /**
  * Sentinel result of a cache lookup. It means that the key's latest value is in the in-memory log, so the
@@ -38,18 +38,18 @@ export class ReadHandler {
    */
   known(replica: Replica, operation: Operation, isRead: boolean): CachedRow | undefined {
     const { leader } = replica;
-    if (leader === null || !isServing(replica)) return undefined;
+    if (leader === null || !isServingPrimary(replica)) return undefined;
     const text = operationKeyString(operation);
-    if (latestUnappliedSeq(leader, text, isRead ? readableSeq(replica) : Infinity) !== null)
+    if (latestUnappliedSeq(leader, text, isRead ? highestReadableSeq(replica) : Infinity) !== null)
       return isUnapplied;
     return this.context.rowCache.get(leader.generation, text);
   }
 
   read(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadCallback): void {
     const leader = replica.leader;
-    assert(leader !== null && isServing(replica), 'a linearizable read requires a serving primary');
+    assert(leader !== null && isServingPrimary(replica), 'a linearizable read requires a serving primary');
     const key = operationKeyString(operation);
-    const seq = latestUnappliedSeq(leader, key, readableSeq(replica));
+    const seq = latestUnappliedSeq(leader, key, highestReadableSeq(replica));
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
     const outcome = buildReadOutcome(
       replica,
@@ -89,15 +89,15 @@ export class ReadHandler {
   private staleMs(replica: Replica): number | null {
     const { now } = this.context;
     const { leader, freshAt } = replica;
-    if (leader === null || !isServing(replica)) return freshAt === null ? null : Math.max(0, now - freshAt);
+    if (leader === null || !isServingPrimary(replica)) return freshAt === null ? null : Math.max(0, now - freshAt);
     // A read keeps the lease renewed, so that subsequent reads report a staleness of 0.
     leader.readAt = now;
-    return stalenessMs(this.context, replica, leader);
+    return primaryStalenessMs(this.context, replica, leader);
   }
 
   private committedEntry(replica: Replica, key: string, throughSeq: number): number | null {
     const { leader } = replica;
-    if (leader !== null && isServing(replica)) return latestUnappliedSeq(leader, key, throughSeq);
+    if (leader !== null && isServingPrimary(replica)) return latestUnappliedSeq(leader, key, throughSeq);
     return replica.log.newestSeqOf(key, throughSeq);
   }
 
@@ -108,18 +108,18 @@ export class ReadHandler {
    */
   confirm<T>(
     replica: Replica,
-    leader: Leader,
+    leader: LeaderState,
     outcome: T,
-    done: (outcome: NoInfer<T> | NotApplied) => void,
+    done: (outcome: NoInfer<T> | NotAppliedOutcome) => void,
     needSeq = 0,
     refused: T | null = null,
   ): void {
     this.answer(replica, leader, {
       needSeq,
-      round: confirmingRound(leader),
+      round: nextLeadershipCheckRound(leader),
       giveUpAt: this.context.now + this.context.limits.requestDeadlineMs,
       answer: () => done(outcome),
-      refuse: (detail) => done(refused ?? notApplied('noQuorum', detail)),
+      refuse: (detail) => done(refused ?? notAppliedOutcome('noQuorum', detail)),
     });
   }
 
@@ -127,9 +127,9 @@ export class ReadHandler {
    * Completes a read immediately if that is safe. Otherwise queues it until a lease, a confirmation or a
    * commit allows it.
    */
-  answer(replica: Replica, leader: Leader, read: PendingRead): void {
+  answer(replica: Replica, leader: LeaderState, read: PendingRead): void {
     leader.readAt = this.context.now;
-    const leased = hasLease(this.context, replica, leader);
+    const leased = hasReadLease(this.context, replica, leader);
     if (isReady(replica, leader, read, leased)) return this.answerNow(read, leased);
     if (leader.reads.length >= 10_000) {
       return this.context.answer(() => read.refuse('too many reads are waiting for a quorum'));
@@ -149,9 +149,9 @@ export class ReadHandler {
    * Completes the queued reads that are now safe. Call this after leases, confirmations or the commit
    * position have advanced.
    */
-  answerWaiting(replica: Replica, leader: Leader): void {
-    if (leader.reads.length === 0 || !isServing(replica)) return;
-    const leased = hasLease(this.context, replica, leader);
+  answerWaiting(replica: Replica, leader: LeaderState): void {
+    if (leader.reads.length === 0 || !isServingPrimary(replica)) return;
+    const leased = hasReadLease(this.context, replica, leader);
     leader.reads = leader.reads.filter((read) => {
       if (!isReady(replica, leader, read, leased)) return true;
       this.answerNow(read, false);
@@ -159,7 +159,7 @@ export class ReadHandler {
     });
   }
 
-  expire(leader: Leader): void {
+  expire(leader: LeaderState): void {
     leader.reads = leader.reads.filter((read) => {
       if (this.context.now < read.giveUpAt) return true;
       this.context.answer(() => read.refuse('too few replicas responded'));
@@ -168,8 +168,8 @@ export class ReadHandler {
   }
 }
 
-function isReady(replica: Replica, leader: Leader, read: PendingRead, leased: boolean): boolean {
-  return read.needSeq <= replica.log.commitSeq && (leased || isRoundConfirmed(leader, read.round));
+function isReady(replica: Replica, leader: LeaderState, read: PendingRead, leased: boolean): boolean {
+  return read.needSeq <= replica.log.commitSeq && (leased || isRoundAckedByQuorum(leader, read.round));
 }
 
 /**
@@ -182,12 +182,12 @@ export function operationKeyString(operation: Operation): string {
 }
 
 /** Returns the latest log position that reads may observe. */
-export function readableSeq(replica: Replica): number {
+export function highestReadableSeq(replica: Replica): number {
   return isRuleEnabled('committed-reads') ? replica.log.commitSeq : replica.log.lastSeq;
 }
 
 function rowOf(entry: Entry, key: string): Row | null {
-  const content = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
+  const content = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : decodeEntryContent(entry);
   if (content.kind === 'delete') return null;
   return { version: content.version, contentType: content.contentType, value: content.value };
 }

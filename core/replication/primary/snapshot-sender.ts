@@ -5,7 +5,7 @@
  */
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { Leader, FollowerProgress, OutgoingSnapshot } from '../state/leader.js';
+import type { LeaderState, FollowerProgress, OutgoingSnapshot } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 
 /**
@@ -27,7 +27,7 @@ export class SnapshotSender {
    * Offers a snapshot to a replica. Set `tableOnly` for a follower whose log is in sync and that only needs
    * its table replaced.
    */
-  offer(replica: Replica, leader: Leader, progress: FollowerProgress, tableOnly = false): void {
+  offer(replica: Replica, leader: LeaderState, progress: FollowerProgress, tableOnly = false): void {
     if (progress.snapshot !== null) {
       if (progress.snapshot.handle >= 0) this.sendOffer(progress, progress.snapshot);
       return;
@@ -69,7 +69,7 @@ export class SnapshotSender {
     this.context.send(id, { type: 'snapshotOffer', partition, epoch, number, atSeq });
   }
 
-  pull(message: PeerMessageOf<'snapshotPull'>, leader: Leader, progress: FollowerProgress): void {
+  pull(message: PeerMessageOf<'snapshotPull'>, leader: LeaderState, progress: FollowerProgress): void {
     const { snapshot } = progress;
     const next = snapshot !== null && message.chunk === snapshot.chunk + 1 && !snapshot.last;
     const sentBefore = snapshot !== null && message.chunk === snapshot.chunk && snapshot.rows !== null;

@@ -5,13 +5,13 @@
  */
 import { findKeyChange, maxStoredResultBytes } from '../../protocol/wire/entry-changes.js';
 import { toKeyString } from '../../protocol/wire/entry.js';
-import { logClockKey } from '../../protocol/model/expiry.js';
+import { clockTickPlaceholderKey } from '../../protocol/model/expiry.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import {
   encodeTransactionResult,
-  observedKeys,
+  transactionReadSet,
   readsDeletedDependentCode,
   maxResultValueBytes,
   type Transaction,
@@ -20,19 +20,19 @@ import {
   type TransactionRow,
 } from '../../protocol/model/transaction.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { latestUnappliedSeq, type Leader } from '../state/leader.js';
+import { latestUnappliedSeq, type LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import {
-  expireIfDue,
-  expireAfter,
+  expireKeyIfDue,
+  buildTtlChanges,
   isSameVersion,
   preserveExpiry,
   remainingTtlMs,
-  remainingTtlMsAfter,
-  deleteChange,
-  type EvaluationContext,
-  storedExpiry,
-  noValue,
+  remainingTtlMsFromChanges,
+  buildDeleteChange,
+  type TransactionContext,
+  getStoredExpiryRecord,
+  emptyValueBytes,
   type Change,
 } from './ttl-operations.js';
 import {
@@ -47,17 +47,17 @@ import {
   type JobChanges,
 } from './queue-operations.js';
 import {
-  sealExpiredOwner,
+  blockExpiredOwnerRenewal,
   dependsOnAnyOwner,
-  deleteDependent,
-  isOwnerSealed,
+  deleteDependentKey,
+  isOwnerRenewalBlocked,
   hasDependentKeys,
-  attachDependent,
-  type BlockingOwner,
+  attachDependentKey,
+  type OwnerKeyWithDependents,
 } from './dependent-key-operations.js';
 
 /** The table rows that a transaction needs, by `toKeyString`. Null means that the key is not in the table. */
-export type StoredRows = ReadonlyMap<string, Row | null>;
+export type StoredRowsByKey = ReadonlyMap<string, Row | null>;
 
 /** The changes and the encoded result of an evaluated transaction. */
 export interface EvaluatedTransaction {
@@ -76,7 +76,7 @@ export interface EvaluatedTransaction {
   /**
    * If set, the transaction changes nothing, because the dependent keys of these keys must be deleted first.
    */
-  owners?: readonly BlockingOwner[];
+  owners?: readonly OwnerKeyWithDependents[];
   /** Number of jobs that the changes move to a dead-letter queue. */
   deadLettered?: number;
 }
@@ -94,10 +94,10 @@ const integerPattern = /^-?\d{1,16}(?:\r?\n)?$/;
  */
 export function evaluateTransaction(
   replica: Replica,
-  leader: Leader,
+  leader: LeaderState,
   transaction: Transaction,
-  stored: StoredRows,
-  evaluation: EvaluationContext,
+  stored: StoredRowsByKey,
+  evaluation: TransactionContext,
   headOnly = false,
 ): EvaluatedTransaction {
   const state = new CurrentState(replica, leader, stored, evaluation, transaction.operations, headOnly);
@@ -141,7 +141,7 @@ export function evaluateTransaction(
   if (jobs.length === 0 && result.length <= maxStoredResultBytes) return evaluated;
   // The value of a job is stored under its key. If the result is still too large to be stored for retries,
   // the reads are dropped first, then the job keys. The numbers always fit.
-  const jobKeys = jobs.map((job) => ({ ...job, value: noValue }));
+  const jobKeys = jobs.map((job) => ({ ...job, value: emptyValueBytes }));
   let kept = resultWith([...jobKeys, ...rows]);
   if (kept.length > maxStoredResultBytes) kept = resultWith(jobKeys);
   if (kept.length > maxStoredResultBytes) kept = resultWith([]);
@@ -156,8 +156,8 @@ export function evaluateTransaction(
 function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
   const { owners } = state;
   const deleted = owners.filter(({ dueAt }) => dueAt === null);
-  if (!observedKeys(transaction).some((key) => dependsOnAnyOwner(key, deleted, state)))
-    return { changes: [], result: noValue, needSeq: state.newestSeq, owners };
+  if (!transactionReadSet(transaction).some((key) => dependsOnAnyOwner(key, deleted, state)))
+    return { changes: [], result: emptyValueBytes, needSeq: state.newestSeq, owners };
   const numbers = [readsDeletedDependentCode];
   const result = encodeTransactionResult({ outcome: 'noOwner', numbers, rows: [] });
   return { changes: [], result, needSeq: state.newestSeq };
@@ -179,7 +179,7 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
     case 'delete':
       if (current === null) return { changes: [] };
       state.blockIfOwner(key, current, null);
-      return { changes: [deleteChange(key)] };
+      return { changes: [buildDeleteChange(key)] };
     case 'increment': {
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
@@ -198,16 +198,16 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
       return { changes, number: remainingTtlMs(key, state) };
     }
     case 'end': {
-      const changes = expireIfDue(key, by, state);
+      const changes = expireKeyIfDue(key, by, state);
       if (changes.some((change) => change.key === key)) state.blockIfOwner(key, current, by);
       return { changes };
     }
     case 'tie':
       return attachToOwner(operation, state);
     case 'endTied':
-      return { changes: deleteDependent(key, value, state) };
+      return { changes: deleteDependentKey(key, value, state) };
     case 'close': {
-      const changes = sealExpiredOwner(key, by, state);
+      const changes = blockExpiredOwnerRenewal(key, by, state);
       return changes === null ? 'condition' : { changes };
     }
     case 'append':
@@ -225,14 +225,14 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
     case 'redrive':
       return redriveJob(key, state) ?? 'condition';
     case 'checkpointClock':
-      return { changes: [deleteChange(logClockKey)] };
+      return { changes: [buildDeleteChange(clockTickPlaceholderKey)] };
   }
 }
 
 /** Sets the TTL of a key that an earlier operation of the transaction has written. */
 function setTtl({ key, by }: TransactionOperation, state: CurrentState): Performed {
-  if (isOwnerSealed(key, state)) state.blockIfOwner(key, state.of(key), storedExpiry(key, state)?.at ?? 0);
-  return { changes: expireAfter(key, by, state.evaluation.version, state) };
+  if (isOwnerRenewalBlocked(key, state)) state.blockIfOwner(key, state.of(key), getStoredExpiryRecord(key, state)?.at ?? 0);
+  return { changes: buildTtlChanges(key, by, state.evaluation.version, state) };
 }
 
 /** Extends the claim of a job, or else the TTL of a key. Fails if the key has neither. */
@@ -241,18 +241,18 @@ function renew({ key, by }: TransactionOperation, state: CurrentState): Performe
   if (current === null) return 'condition';
   const { evaluation } = state;
   const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), state);
-  if (claimed !== null) return { changes: claimed, number: remainingTtlMsAfter(claimed, evaluation) };
-  if (isOwnerSealed(key, state)) return 'condition';
+  if (claimed !== null) return { changes: claimed, number: remainingTtlMsFromChanges(claimed, evaluation) };
+  if (isOwnerRenewalBlocked(key, state)) return 'condition';
   if (remainingTtlMs(key, state) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
-  const changes = expireAfter(key, by, current.version, state);
+  const changes = buildTtlChanges(key, by, current.version, state);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
-  return state.headOnly ? { changes, numbers: [-1, remainingTtlMsAfter(changes, evaluation)] } : { changes };
+  return state.headOnly ? { changes, numbers: [-1, remainingTtlMsFromChanges(changes, evaluation)] } : { changes };
 }
 
 /** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */
 function limit({ key, by }: TransactionOperation, state: CurrentState): Change[] {
   if (state.pending(key)?.created !== true) return [];
-  return expireAfter(key, by, state.evaluation.version, state);
+  return buildTtlChanges(key, by, state.evaluation.version, state);
 }
 
 /** Makes a key depend on an owner, which an earlier operation of the transaction may have written. */
@@ -263,7 +263,7 @@ function attachToOwner(operation: TransactionOperation, state: CurrentState): Pe
     if (change === undefined) return state.of(name);
     return change.kind === 'delete' ? null : { ...change, version: evaluation.version };
   };
-  const changes = attachDependent(operation.key, operation.value, { of: latest, evaluation });
+  const changes = attachDependentKey(operation.key, operation.value, { of: latest, evaluation });
   if (changes === null) return 'noOwner';
   // Dependents of one owner share its marker, and an entry changes each key at most once.
   return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
@@ -273,14 +273,14 @@ function attachToOwner(operation: TransactionOperation, state: CurrentState): Pe
  * Checks whether `key` cannot be deleted yet because other keys depend on it. Returns a list that contains
  * the key if so, and an empty list otherwise.
  */
-export function findBlockingOwners(
+export function findOwnersWithDependents(
   replica: Replica,
-  leader: Leader,
-  stored: StoredRows,
-  evaluation: EvaluationContext,
+  leader: LeaderState,
+  stored: StoredRowsByKey,
+  evaluation: TransactionContext,
   key: Uint8Array,
   current: Version,
-): readonly BlockingOwner[] {
+): readonly OwnerKeyWithDependents[] {
   const state = new CurrentState(replica, leader, stored, evaluation);
   state.blockIfOwner(key, { version: current }, null);
   return state.owners;
@@ -303,7 +303,7 @@ class CurrentState {
    * The keys that the transaction cannot delete or expire yet, because their dependent keys must be deleted
    * first.
    */
-  readonly owners: BlockingOwner[] = [];
+  readonly owners: OwnerKeyWithDependents[] = [];
   private names: ReadonlySet<string> | undefined;
   private readonly changes = new Map<string, Change>();
   /** The job number that this transaction last assigned in each queue, by queue name. */
@@ -311,9 +311,9 @@ class CurrentState {
 
   constructor(
     private readonly replica: Replica,
-    private readonly leader: Leader,
-    private readonly stored: StoredRows,
-    readonly evaluation: EvaluationContext,
+    private readonly leader: LeaderState,
+    private readonly stored: StoredRowsByKey,
+    readonly evaluation: TransactionContext,
     private readonly operations: readonly TransactionOperation[] = [],
     readonly headOnly = false,
   ) {}
@@ -390,7 +390,7 @@ class CurrentState {
   private rowOf(key: Uint8Array): TransactionRow {
     const row = this.of(key);
     const version: Version | null = row?.version ?? null;
-    if (row === null || this.headOnly) return { key, version, contentType: '', value: noValue };
+    if (row === null || this.headOnly) return { key, version, contentType: '', value: emptyValueBytes };
     return { key, version, contentType: row.contentType, value: row.value };
   }
 }

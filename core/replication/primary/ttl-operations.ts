@@ -1,5 +1,5 @@
 /** Computes the changes with which a transaction sets, preserves or enforces the expiry time of a key. */
-import type { EntryChange } from '../../protocol/wire/entry-changes.js';
+import type { LogEntryChange } from '../../protocol/wire/entry-changes.js';
 import {
   expiryRecordKey,
   expiryIndexKey,
@@ -11,12 +11,12 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 
 /** A change whose version is not assigned yet. */
-export type Change = Omit<EntryChange, 'version'>;
+export type Change = Omit<LogEntryChange, 'version'>;
 
-export const noValue = new Uint8Array(0);
+export const emptyValueBytes = new Uint8Array(0);
 
 /** The log time at which a transaction is evaluated, and the version that it will have. */
-export interface EvaluationContext {
+export interface TransactionContext {
   logTime: number;
   version: Version;
 }
@@ -25,17 +25,17 @@ export interface EvaluationContext {
 export interface KeyState {
   /** Returns the row of a key as of the latest log entry, or null if the key does not exist. */
   of(key: Uint8Array): Row | null;
-  readonly evaluation: EvaluationContext;
+  readonly evaluation: TransactionContext;
 }
 
 /** Returns a change that writes an internal bookkeeping key, such as an expiry record. */
-export function putChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
+export function buildPutChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
   return { kind: 'put', created, key, contentType: '', value };
 }
 
 /** Returns a change that deletes `key`. */
-export function deleteChange(key: Uint8Array): Change {
-  return { kind: 'delete', created: false, key, contentType: '', value: noValue };
+export function buildDeleteChange(key: Uint8Array): Change {
+  return { kind: 'delete', created: false, key, contentType: '', value: emptyValueBytes };
 }
 
 export function isSameVersion(a: Version | null | undefined, b: Version): boolean {
@@ -46,7 +46,7 @@ export function isSameVersion(a: Version | null | undefined, b: Version): boolea
  * Returns the expiry record stored for the key `name`, or null if there is none. The record may be left over
  * from an earlier version of the key.
  */
-export function storedExpiry(name: Uint8Array, state: KeyState): ExpiryRecord | null {
+export function getStoredExpiryRecord(name: Uint8Array, state: KeyState): ExpiryRecord | null {
   const row = state.of(expiryRecordKey(name));
   return row === null ? null : parseExpiryRecord(row.value);
 }
@@ -56,26 +56,26 @@ export function storedExpiry(name: Uint8Array, state: KeyState): ExpiryRecord | 
  *
  * @param name - The name under which the record is stored, if that is not the key, as for a job's claim.
  */
-export function currentExpiry(key: Uint8Array, state: KeyState, name = key): ExpiryRecord | null {
+export function getCurrentExpiryRecord(key: Uint8Array, state: KeyState, name = key): ExpiryRecord | null {
   const current = state.of(key);
-  const expiry = storedExpiry(name, state);
+  const expiry = getStoredExpiryRecord(name, state);
   return expiry !== null && isSameVersion(current?.version, expiry.version) ? expiry : null;
 }
 
 /** Returns the changes that replace a key's expiry record, `before`, and its entry in the expiry index. */
 export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next: ExpiryRecord): Change[] {
-  const own = putChange(expiryRecordKey(key), formatExpiryRecord(next), before === null);
+  const own = buildPutChange(expiryRecordKey(key), formatExpiryRecord(next), before === null);
   if (before?.at === next.at) return [own];
-  const due = putChange(expiryIndexKey(next.at, key), noValue, true);
+  const due = buildPutChange(expiryIndexKey(next.at, key), emptyValueBytes, true);
   // The record of a dependent key has no time, and no entry in the index.
   const hadTime = before !== null && before.at > 0;
-  return hadTime ? [own, deleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
+  return hadTime ? [own, buildDeleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
 }
 
 /** Returns the changes that make `version` of a key expire after `ttlMs`. */
-export function expireAfter(key: Uint8Array, ttlMs: number, version: Version, state: KeyState): Change[] {
+export function buildTtlChanges(key: Uint8Array, ttlMs: number, version: Version, state: KeyState): Change[] {
   const { logTime } = state.evaluation;
-  const before = storedExpiry(key, state);
+  const before = getStoredExpiryRecord(key, state);
   // A delayed renewal must not shorten the TTL that a later renewal has set.
   const least = before !== null && isSameVersion(before.version, version) ? before.at : 0;
   return replaceExpiry(key, before, { at: Math.max(least, Math.ceil(logTime) + ttlMs), ttlMs, version });
@@ -83,23 +83,23 @@ export function expireAfter(key: Uint8Array, ttlMs: number, version: Version, st
 
 /** Returns the changes that carry a key's expiry time over to the version being written. */
 export function preserveExpiry(key: Uint8Array, state: KeyState): Change[] {
-  const before = currentExpiry(key, state);
+  const before = getCurrentExpiryRecord(key, state);
   return before === null ? [] : replaceExpiry(key, before, { ...before, version: state.evaluation.version });
 }
 
 /** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
 export function remainingTtlMs(key: Uint8Array, state: KeyState): number {
-  const expiry = currentExpiry(key, state);
+  const expiry = getCurrentExpiryRecord(key, state);
   if (expiry === null || expiry.owner !== undefined) return -1;
   return Math.max(0, Math.floor(expiry.at - state.evaluation.logTime));
 }
 
 /**
  * Returns the remaining TTL in milliseconds that a key will have once the given changes are applied. The
- * changes must come from {@link expireAfter}.
+ * changes must come from {@link buildTtlChanges}.
  */
-export function remainingTtlMsAfter([expiry]: readonly Change[], { logTime }: EvaluationContext): number {
-  return parseExpiryRecord(expiry?.value ?? noValue).at - Math.ceil(logTime);
+export function remainingTtlMsFromChanges([expiry]: readonly Change[], { logTime }: TransactionContext): number {
+  return parseExpiryRecord(expiry?.value ?? emptyValueBytes).at - Math.ceil(logTime);
 }
 
 /**
@@ -107,12 +107,12 @@ export function remainingTtlMsAfter([expiry]: readonly Change[], { logTime }: Ev
  * unless it has since been overwritten without a TTL. If the TTL was renewed, only the obsolete index entry
  * is deleted.
  */
-export function expireIfDue(key: Uint8Array, at: number, state: KeyState): Change[] {
-  const expiry = storedExpiry(key, state);
+export function expireKeyIfDue(key: Uint8Array, at: number, state: KeyState): Change[] {
+  const expiry = getStoredExpiryRecord(key, state);
   // The index entry may be left over from an earlier expiry time.
   const wasRenewed = expiry?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
-  if (expiry === null || wasRenewed) return [deleteChange(expiryIndexKey(at, key))];
+  if (expiry === null || wasRenewed) return [buildDeleteChange(expiryIndexKey(at, key))];
   if (at > state.evaluation.logTime) return [];
-  const records = [deleteChange(expiryRecordKey(key)), deleteChange(expiryIndexKey(at, key))];
-  return isSameVersion(state.of(key)?.version, expiry.version) ? [deleteChange(key), ...records] : records;
+  const records = [buildDeleteChange(expiryRecordKey(key)), buildDeleteChange(expiryIndexKey(at, key))];
+  return isSameVersion(state.of(key)?.version, expiry.version) ? [buildDeleteChange(key), ...records] : records;
 }

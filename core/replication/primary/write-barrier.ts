@@ -13,14 +13,14 @@ import {
   maxWritePauseMs,
   writePauseMs,
   cutConfirmTimeoutMs,
-  type CutPosition,
+  type ConsistentCutPosition,
 } from '../../backup/consistent-cut.js';
 import type { ConsistentCutReport, ConsistentCutRequest } from '../../backup/consistent-cut-message.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { Leader } from '../state/leader.js';
+import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { confirmingRound, isServing } from './read-lease.js';
+import { nextLeadershipCheckRound, isServingPrimary } from './read-lease.js';
 import type { ReadHandler } from './reads.js';
 
 /**
@@ -31,7 +31,7 @@ interface PauseRequest {
   controller: string;
   requestId: number;
   until: number;
-  items: { replica: Replica; leader: Leader; position: CutPosition }[];
+  items: { replica: Replica; leader: LeaderState; position: ConsistentCutPosition }[];
 }
 
 /**
@@ -72,7 +72,7 @@ export class WriteBarrier {
     const items: PauseRequest['items'] = [];
     for (const replica of context.replicas.values()) {
       const { leader, partition, log } = replica;
-      if (leader === null || !isServing(replica)) continue;
+      if (leader === null || !isServingPrimary(replica)) continue;
       items.push({ replica, leader, position: { partition, epoch: leader.epoch, seq: log.lastSeq } });
     }
     context.pausedWrites = [];
@@ -99,14 +99,14 @@ export class WriteBarrier {
       if (confirmation.refused === '') confirmation.refused = reason;
     };
     for (const { replica, leader, position } of pause.items) {
-      if (replica.leader !== leader || !isServing(replica)) {
+      if (replica.leader !== leader || !isServingPrimary(replica)) {
         settle('the primary of a partition changed');
         continue;
       }
       const { readAt } = leader;
       this.reads.answer(replica, leader, {
         needSeq: isRuleEnabled('cut-needs-commit') ? position.seq : 0,
-        round: isRuleEnabled('cut-needs-lease') ? confirmingRound(leader) : -Infinity,
+        round: isRuleEnabled('cut-needs-lease') ? nextLeadershipCheckRound(leader) : -Infinity,
         giveUpAt: this.context.now + cutConfirmTimeoutMs,
         answer: () => settle(''),
         refuse: settle,

@@ -24,7 +24,7 @@ const growth = { first: 1, later: 1 / 4 };
  */
 const idleResetMs = 10_000;
 
-export class WriteWindow {
+export class WriteCongestionWindow {
   /** Total size of the large values that were sent and are not yet committed, in bytes. */
   private bytes = 0;
   private limit = bytesAtFirst;

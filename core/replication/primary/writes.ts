@@ -3,9 +3,9 @@
  * data gets the next log position and is acknowledged once a quorum has stored it.
  */
 import { assert } from '../../assert.js';
-import { findKeyChange, entryResult, packChanges } from '../../protocol/wire/entry-changes.js';
-import { encodeEntry, entryContent, toKeyString, type EntryContent } from '../../protocol/wire/entry.js';
-import { recordIdScope } from '../../protocol/model/idempotency.js';
+import { findKeyChange, readEntryTransactionResult, encodeLogEntryChanges } from '../../protocol/wire/entry-changes.js';
+import { encodeEntry, decodeEntryContent, toKeyString, type EntryContent } from '../../protocol/wire/entry.js';
+import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
@@ -13,24 +13,24 @@ import type { WriteCallback } from '../state/effect.js';
 import {
   indexUnappliedEntry,
   latestUnappliedSeq,
-  quorumSeq,
-  type Leader,
+  quorumDurableSeq,
+  type LeaderState,
   type PendingWrite,
 } from '../state/leader.js';
-import { transactionFormat, type Transaction } from '../../protocol/model/transaction.js';
-import { blockedByOwners } from './dependent-key-operations.js';
-import { evaluateTransaction, findBlockingOwners, type StoredRows } from './transactions.js';
+import { transactionDataFormat, type Transaction } from '../../protocol/model/transaction.js';
+import { blockedByDependentsOutcome } from './dependent-key-operations.js';
+import { evaluateTransaction, findOwnersWithDependents, type StoredRowsByKey } from './transactions.js';
 import { nextLogTime } from '../state/log-time.js';
 import type { Replica } from '../state/replica.js';
-import type { TableApplier } from '../table/applier.js';
-import { notApplied, checkWriteAdmission } from './admission.js';
+import type { LogEntryApplier } from '../table/applier.js';
+import { notAppliedOutcome, checkWriteAdmission } from './admission.js';
 import {
-  isRetryOf,
+  isRetryOfRecordedWrite,
   buildIdempotencyFields,
-  unappliedRecordSeq,
+  findUnappliedIdempotencySeq,
   type IdempotencyLookup,
 } from './idempotency.js';
-import { isServing } from './read-lease.js';
+import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
 
@@ -50,24 +50,24 @@ export interface StoredWriteState {
    * Further rows that the write needs. A transaction needs the rows of all its keys. A delete needs the
    * internal row that shows whether other keys depend on the deleted key.
    */
-  rows?: StoredRows;
+  rows?: StoredRowsByKey;
 }
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
 
-const notFinalized = notApplied('unavailable', 'the cluster upgrade is not finalized yet');
+const notFinalized = notAppliedOutcome('unavailable', 'the cluster upgrade is not finalized yet');
 
 /** Evaluates writes, appends them to the log and acknowledges them on commit. */
 export class WriteHandler {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: TableApplier,
+    private readonly applier: LogEntryApplier,
     private readonly reads: ReadHandler,
   ) {}
 
   write(replica: Replica, operation: WriteOperation, stored: StoredWriteState, done: WriteCallback): void {
     const leader = replica.leader;
-    assert(leader !== null && isServing(replica), 'a write requires a serving primary');
+    assert(leader !== null && isServingPrimary(replica), 'a write requires a serving primary');
     const refuse = checkWriteAdmission(this.context, this.applier, leader, operation);
     if (refuse !== null) return this.context.answer(() => done(refuse));
 
@@ -88,8 +88,8 @@ export class WriteHandler {
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
       if (operation.mayHaveDependents === true && stored.rows !== undefined) {
         const evaluation = this.nextEntry(replica, leader);
-        const owners = findBlockingOwners(replica, leader, stored.rows, evaluation, operation.key, current);
-        if (owners.length > 0) return this.context.answer(() => done(blockedByOwners(owners)));
+        const owners = findOwnersWithDependents(replica, leader, stored.rows, evaluation, operation.key, current);
+        if (owners.length > 0) return this.context.answer(() => done(blockedByDependentsOutcome(owners)));
       }
     }
     const { contentType, value } = operation;
@@ -101,22 +101,22 @@ export class WriteHandler {
 
   private transact(
     replica: Replica,
-    leader: Leader,
+    leader: LeaderState,
     operation: WriteOperation,
     transaction: Transaction,
     stored: StoredWriteState,
     done: WriteCallback,
   ): void {
-    if ((this.context.ring?.formatVersion ?? 0) < transactionFormat)
+    if ((this.context.ring?.formatVersion ?? 0) < transactionDataFormat)
       return this.context.answer(() => done(notFinalized));
     const rows = stored.rows ?? new Map<string, null>();
     const evaluation = this.nextEntry(replica, leader);
     const evaluated = evaluateTransaction(replica, leader, transaction, rows, evaluation, operation.headOnly);
     const { changes, result, needSeq, owners, kept = result } = evaluated;
-    if (owners !== undefined) return this.context.answer(() => done(blockedByOwners(owners)));
+    if (owners !== undefined) return this.context.answer(() => done(blockedByDependentsOutcome(owners)));
     if (changes.length === 0)
       return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
-    const value = packChanges(changes, kept);
+    const value = encodeLogEntryChanges(changes, kept);
     const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
     const seq = this.add(replica, leader, operation, stored, part, done);
     this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
@@ -128,7 +128,7 @@ export class WriteHandler {
   }
 
   /** Returns the log time and the version that the next log entry will have. */
-  private nextEntry(replica: Replica, { epoch }: Leader) {
+  private nextEntry(replica: Replica, { epoch }: LeaderState) {
     return { logTime: nextLogTime(this.context, replica), version: { epoch, seq: replica.log.lastSeq + 1 } };
   }
 
@@ -138,22 +138,22 @@ export class WriteHandler {
    */
   private answerRetry(
     replica: Replica,
-    leader: Leader,
+    leader: LeaderState,
     operation: WriteOperation,
     { idempotency: lookup }: StoredWriteState,
     done: WriteCallback,
   ): boolean {
     if (lookup === null) return false;
-    const seq = unappliedRecordSeq(leader, operation, lookup);
+    const seq = findUnappliedIdempotencySeq(leader, operation, lookup);
     const first = seq === undefined ? undefined : replica.log.entryAt(seq);
-    const content = first === undefined ? undefined : entryContent(first);
+    const content = first === undefined ? undefined : decodeEntryContent(first);
     const inFlight = seq !== undefined && seq > replica.log.commitSeq;
     if (inFlight && !isRuleEnabled('idempotency-in-flight')) return false;
     const record = content ?? lookup.reply;
     if (record === null) return false;
-    if (!isRetryOf(this.context, record, operation, lookup)) {
+    if (!isRetryOfRecordedWrite(this.context, record, operation, lookup)) {
       const text = 'the idempotency key was used for another request';
-      this.context.answer(() => done(notApplied('idempotencyConflict', text)));
+      this.context.answer(() => done(notAppliedOutcome('idempotencyConflict', text)));
       return true;
     }
     const pending = inFlight ? leader.pending.find((write) => write.seq === seq) : undefined;
@@ -171,7 +171,7 @@ export class WriteHandler {
     };
     if (operation.type === 'transaction')
       outcome.result =
-        first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : entryResult(first);
+        first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : readEntryTransactionResult(first);
     // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas responded' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
@@ -185,7 +185,7 @@ export class WriteHandler {
 
   private add(
     replica: Replica,
-    leader: Leader,
+    leader: LeaderState,
     operation: WriteOperation,
     stored: StoredWriteState,
     part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value'> & Pick<PendingWrite, 'result'>,
@@ -207,7 +207,7 @@ export class WriteHandler {
     };
     const entry = encodeEntry(content, context.checksum);
     replica.log.append(entry);
-    if (idempotencyKey !== '') leader.idempotency.set(recordIdScope(idempotencyKey), entry.seq);
+    if (idempotencyKey !== '') leader.idempotency.set(idempotencyLookupId(idempotencyKey), entry.seq);
     const { version } = content;
     leader.pending.push({
       seq: entry.seq,
@@ -233,7 +233,7 @@ export class WriteHandler {
    */
   private answerAsRead(
     replica: Replica,
-    leader: Leader,
+    leader: LeaderState,
     needSeq: number,
     outcome: WriteOutcome,
     done: WriteCallback,
@@ -247,12 +247,12 @@ export class WriteHandler {
    * Advances the commit position. Call this whenever any replica, including this one, has made more of the
    * log durable.
    */
-  advanceCommit(replica: Replica, leader: Leader): void {
+  advanceCommit(replica: Replica, leader: LeaderState): void {
     if (!leader.active || replica.stalled) return;
     const own = isRuleEnabled('commit-after-local-durable')
       ? replica.log.durable.lastSeq
       : replica.log.lastSeq;
-    const seq = quorumSeq(leader, own);
+    const seq = quorumDurableSeq(leader, own);
     if (seq > replica.log.commitSeq) {
       assert(seq <= replica.log.lastSeq, 'the commit position must not exceed the log');
       replica.log.markCommitted(seq);
@@ -267,7 +267,7 @@ export class WriteHandler {
     for (const waiter of replica.commitWaiters.splice(0)) this.context.answer(waiter);
   }
 
-  private answerCommitted(replica: Replica, leader: Leader): void {
+  private answerCommitted(replica: Replica, leader: LeaderState): void {
     let count = 0;
     for (const write of leader.pending) {
       if (write.seq > replica.log.commitSeq) break;
@@ -293,7 +293,7 @@ export class WriteHandler {
     leader.pending.splice(0, count);
   }
 
-  private ackCount(leader: Leader, seq: number): number {
+  private ackCount(leader: LeaderState, seq: number): number {
     let count = 1;
     for (const progress of leader.peers.values()) if (progress.voter && progress.matchSeq >= seq) count += 1;
     return count;

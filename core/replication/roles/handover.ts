@@ -4,23 +4,23 @@
  * it resumes serving.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
-import { sameIdentity } from '../../ring/ring-record.js';
+import { isSameReplicaIdentity } from '../../ring/ring-record.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { WritePause, Leader } from '../state/leader.js';
-import { isServing } from '../primary/read-lease.js';
+import type { WritePause, LeaderState } from '../state/leader.js';
+import { isServingPrimary } from '../primary/read-lease.js';
 import type { Replica } from '../state/replica.js';
 
 type PausedItem = WorkerReportOf<'writesPaused'>['items'][number];
 
 /** Handles `pauseWrites` and `resumeWrites` requests. */
-export class Handover {
+export class PrimaryHandover {
   constructor(private readonly context: ReplicaContext) {}
 
   pauseWrites(controller: string, { requestId, items }: ControlRequestOf<'pauseWrites'>): void {
     for (const { partition, epoch, target } of items) {
       const replica = this.context.replicas.get(partition);
       const leader = replica?.leader ?? null;
-      if (replica === undefined || leader?.epoch !== epoch || !isServing(replica)) {
+      if (replica === undefined || leader?.epoch !== epoch || !isServingPrimary(replica)) {
         this.answer(controller, requestId, { partition, epoch, lastSeq: 0, refused: 'it is not serving' });
         continue;
       }
@@ -37,7 +37,7 @@ export class Handover {
     }
   }
 
-  tick(replica: Replica, leader: Leader): void {
+  tick(replica: Replica, leader: LeaderState): void {
     const { pause } = leader;
     if (pause === null) return;
     if (!pause.reported) this.reportIfCaughtUp(replica, leader, pause);
@@ -53,13 +53,13 @@ export class Handover {
    * Releases the read leases and notifies the controller, once all log entries are committed and the replica
    * that is taking over has them.
    */
-  reportIfCaughtUp(replica: Replica, leader: Leader, pause: WritePause): void {
+  reportIfCaughtUp(replica: Replica, leader: LeaderState, pause: WritePause): void {
     const { partition, log } = replica;
     const { lastSeq } = log;
     if (pause.reported || log.durable.lastSeq < lastSeq || log.commitSeq < lastSeq) return;
     const { self } = this.context;
     const progress = leader.peers.get(pause.target.id);
-    const isSelf = sameIdentity(pause.target, self);
+    const isSelf = isSameReplicaIdentity(pause.target, self);
     const caughtUp = progress?.storeId === pause.target.storeId && progress.matchSeq >= lastSeq;
     if (!isSelf && !caughtUp) return;
     pause.reported = true;
@@ -68,7 +68,7 @@ export class Handover {
     this.answer(pause.controller, pause.requestId, { partition, epoch: leader.epoch, lastSeq, refused: '' });
   }
 
-  private releaseLeases(replica: Replica, leader: Leader): void {
+  private releaseLeases(replica: Replica, leader: LeaderState): void {
     const { epoch } = leader;
     replica.releasedEpoch = epoch;
     for (const progress of leader.peers.values()) {

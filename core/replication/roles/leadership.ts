@@ -3,26 +3,26 @@
  * confirms it as primary. It steps down on a higher promise, a newer configuration or a failed local write.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
-import { changedKeys } from '../../protocol/wire/entry-changes.js';
-import { entryContent } from '../../protocol/wire/entry.js';
-import { recordIdScope } from '../../protocol/model/idempotency.js';
+import { keysChangedByEntry } from '../../protocol/wire/entry-changes.js';
+import { decodeEntryContent } from '../../protocol/wire/entry.js';
+import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import {
-  commitQuorum,
+  commitQuorumSize,
   localStoreKey,
   type ReplicaIdentity,
   type PartitionRecord,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { acknowledgedPositions, type TableApplier } from '../table/applier.js';
+import { acknowledgedPositions, type LogEntryApplier } from '../table/applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { SnapshotSender } from '../primary/snapshot-sender.js';
 import { initializeLogTime } from '../state/log-time.js';
-import { indexUnappliedEntry, setLeaderMembers, type Leader } from '../state/leader.js';
-import { epochStartsMax, type SyncCommand } from '../state/partition-log.js';
+import { indexUnappliedEntry, updateVotersAndLearners, type LeaderState } from '../state/leader.js';
+import { maxRetainedEpochStarts, type SyncLogToLeaderCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/model/operation.js';
 import { isReplicaSuspended } from './fencing.js';
-import { notApplied } from '../primary/admission.js';
+import { notAppliedOutcome } from '../primary/admission.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
 type LeadItem = ControlRequestOf<'lead'>['items'][number];
@@ -33,7 +33,7 @@ const primaryChanged: WriteOutcome = { type: 'unknown', reason: 'the primary cha
 export class Leadership {
   constructor(
     private readonly context: ReplicaContext,
-    private readonly applier: TableApplier,
+    private readonly applier: LogEntryApplier,
     private readonly snapshots: SnapshotSender,
   ) {}
 
@@ -71,12 +71,12 @@ export class Leadership {
     return same && replica.log.lastSeq === item.lastSeq ? '' : 'its log changed after it was selected';
   }
 
-  private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], origin: Leader['origin']): void {
+  private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], origin: LeaderState['origin']): void {
     replica.receiver = null;
     initializeLogTime(this.context, replica);
     this.context.stats.epochsStarted += 1;
     const startSeq = replica.log.lastSeq + 1;
-    const leader: Leader = {
+    const leader: LeaderState = {
       epoch,
       startSeq,
       ready: false,
@@ -100,14 +100,14 @@ export class Leadership {
       origin,
       progress: 0,
     };
-    setLeaderMembers(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
+    updateVotersAndLearners(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
     // Drop epochs without entries, which would otherwise accumulate during repeated failed reconfigurations.
     const written = replica.log.epochStarts.filter(({ firstSeq }) => firstSeq < startSeq);
-    const epochStarts = [...written.slice(1 - epochStartsMax), { epoch, firstSeq: startSeq }];
+    const epochStarts = [...written.slice(1 - maxRetainedEpochStarts), { epoch, firstSeq: startSeq }];
     replica.leader = leader;
     const { partition } = replica;
     const unchanged = { cutTo: startSeq - 1, entries: [], snapshot: null };
-    const command: SyncCommand = { type: 'sync', partition, epoch, epochStarts, ...unchanged };
+    const command: SyncLogToLeaderCommand = { type: 'sync', partition, epoch, epochStarts, ...unchanged };
     replica.log.sync(command);
     this.context.persist(replica, command, {
       done: () => {
@@ -122,12 +122,12 @@ export class Leadership {
   }
 
   /** Reports the progress of a pending reconfiguration to the controller. */
-  attemptProgressed(replica: Replica, leader: Leader): void {
+  attemptProgressed(replica: Replica, leader: LeaderState): void {
     const { controller, requestId } = leader.origin;
     this.reportItems(controller, requestId, leader.epoch, [this.progressItem(replica, leader)]);
   }
 
-  private progressItem(replica: Replica, leader: Leader): LeadingItem {
+  private progressItem(replica: Replica, leader: LeaderState): LeadingItem {
     const { id, storeId } = this.context.self;
     const synced: ReplicaIdentity[] = leader.ready ? [{ id, storeId }] : [];
     for (const progress of leader.peers.values()) {
@@ -145,16 +145,16 @@ export class Leadership {
    * Starts serving after the ring has confirmed this configuration. All entries from earlier epochs are now
    * committed.
    */
-  activate(replica: Replica, leader: Leader, record: PartitionRecord): void {
+  activate(replica: Replica, leader: LeaderState, record: PartitionRecord): void {
     leader.active = true;
     this.context.stats.epochsServed += 1;
     this.configure(replica, leader, record);
     replica.log.markCommitted(leader.startSeq - 1);
     for (const entry of replica.log.tail) {
       if (entry.seq <= replica.log.appliedSeq) continue;
-      for (const key of changedKeys(entry)) indexUnappliedEntry(leader, key, entry.seq);
-      const { idempotencyKey } = entryContent(entry);
-      if (idempotencyKey !== '') leader.idempotency.set(recordIdScope(idempotencyKey), entry.seq);
+      for (const key of keysChangedByEntry(entry)) indexUnappliedEntry(leader, key, entry.seq);
+      const { idempotencyKey } = decodeEntryContent(entry);
+      if (idempotencyKey !== '') leader.idempotency.set(idempotencyLookupId(idempotencyKey), entry.seq);
     }
     this.applier.wake(replica);
     const { partition } = replica;
@@ -162,9 +162,9 @@ export class Leadership {
   }
 
   /** Applies a change of voters or learners within the epoch. */
-  configure(replica: Replica, leader: Leader, record: PartitionRecord): void {
+  configure(replica: Replica, leader: LeaderState, record: PartitionRecord): void {
     const nextSeq = replica.log.lastSeq + 1;
-    const gone = setLeaderMembers(leader, this.context.self.id, record, nextSeq, this.context.now);
+    const gone = updateVotersAndLearners(leader, this.context.self.id, record, nextSeq, this.context.now);
     for (const progress of gone) this.snapshots.end(progress);
     this.context.changed(replica);
     this.context.wantFlush(replica);
@@ -213,7 +213,7 @@ export class Leadership {
     for (const write of leader.pending) {
       for (const done of [write.done, ...write.retries]) {
         const { seq, created, result } = write;
-        if (seq > leader.loggedSeq) this.context.answer(() => done(notApplied('moved', reason)));
+        if (seq > leader.loggedSeq) this.context.answer(() => done(notAppliedOutcome('moved', reason)));
         else replica.unresolved.push({ epoch: leader.epoch, seq, created, result, giveUpAt, done });
       }
     }
@@ -250,7 +250,7 @@ export class Leadership {
 function settledOutcome(replica: Replica, write: UnresolvedWrite, record: PartitionRecord): WriteOutcome {
   const { epoch, seq, created, result } = write;
   if (!replica.log.hasDurable(epoch, seq))
-    return notApplied('moved', 'the new primary does not have the write');
+    return notAppliedOutcome('moved', 'the new primary does not have the write');
   return {
     type: 'applied',
     version: { epoch, seq },
@@ -258,7 +258,7 @@ function settledOutcome(replica: Replica, write: UnresolvedWrite, record: Partit
     created,
     replayed: false,
     // The ring confirms a leader only after a majority of its voters has the leader's log.
-    acks: commitQuorum(record.voters.length),
+    acks: commitQuorumSize(record.voters.length),
     ...(result === null ? {} : { result }),
   };
 }

@@ -6,22 +6,22 @@ import type { ControlRequestOf } from '../../protocol/messages/control-message.j
 import { WireError } from '../../protocol/wire/wire.js';
 import { decodeRing } from '../../protocol/wire/ring-codec.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
-import { highestRingCounter } from '../../ring/epoch-bounds.js';
+import { highestRingVersionOrEpoch } from '../../ring/epoch-bounds.js';
 import {
-  hasIdentity,
-  sameIdentity,
+  includesReplica,
+  isSameReplicaIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
   type RingRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { isMember } from '../non-member-filter.js';
+import { isRingMember } from '../non-member-filter.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { removeReplica } from './replica-removal.js';
 import type { Leadership } from './leadership.js';
-import type { Leader } from '../state/leader.js';
-import { epochStartsMax } from '../state/partition-log.js';
+import type { LeaderState } from '../state/leader.js';
+import { maxRetainedEpochStarts } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
 
 export class RingReconciler {
@@ -48,8 +48,8 @@ export class RingReconciler {
     const known = context.ring?.version ?? 0;
     // A controller's ring is validated without the local wall clock, which may be wrong.
     const wall = from === 'controller' ? 0 : context.wall;
-    const highest = context.ring === null ? 0 : highestRingCounter(context.ring);
-    if (!context.checkEpochRange(highestRingCounter(ring), highest, from, wall)) return;
+    const highest = context.ring === null ? 0 : highestRingVersionOrEpoch(context.ring);
+    if (!context.checkEpochRange(highestRingVersionOrEpoch(ring), highest, from, wall)) return;
     if (from === 'controller' && ring.version >= known && !context.addressesKnown) {
       context.addressesKnown = true;
       if (ring.version === known) this.connect(ring);
@@ -65,7 +65,7 @@ export class RingReconciler {
     const { context } = this;
     context.ring = ring;
     context.writesScopedRecords = null;
-    for (const [id, peer] of context.peers) peer.isMember = isMember(ring, id);
+    for (const [id, peer] of context.peers) peer.isMember = isRingMember(ring, id);
     if (context.addressesKnown) this.connect(ring);
     this.reviewAll();
   }
@@ -132,7 +132,7 @@ export class RingReconciler {
     const { lastSeq, epochStarts: allStarts } = replica.log.durable;
     if (shared.epoch === epoch && shared.lastSeq === lastSeq)
       return !this.context.eligibility.wouldLose(replica, shared.throughSeq);
-    const epochStarts = allStarts.slice(-epochStartsMax);
+    const epochStarts = allStarts.slice(-maxRetainedEpochStarts);
     if (this.context.peers.has(primary.id))
       this.context.send(primary.id, { type: 'leftOut', partition, epoch, epochStarts, lastSeq });
     return false;
@@ -161,13 +161,13 @@ function holdsNothing({ log, lostLog }: Replica): boolean {
 
 /** Returns whether the configuration lists this local store as neither voter nor learner. */
 function isExcluded(record: PartitionRecord, self: ReplicaIdentity): boolean {
-  return !hasIdentity(record.voters, self) && !hasIdentity(record.learners, self);
+  return !includesReplica(record.voters, self) && !includesReplica(record.learners, self);
 }
 
-function differs(leader: Leader, { voters, learners }: PartitionRecord): boolean {
+function differs(leader: LeaderState, { voters, learners }: PartitionRecord): boolean {
   return !sameList(leader.voters, voters) || !sameList(leader.learners, learners);
 }
 
 function sameList(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
-  return a === b || (a.length === b.length && a.every((one, at) => sameIdentity(one, b[at] ?? one)));
+  return a === b || (a.length === b.length && a.every((one, at) => isSameReplicaIdentity(one, b[at] ?? one)));
 }

@@ -9,14 +9,14 @@
  * it.
  */
 import {
-  maxReportedQuarantines,
+  maxReportedQuarantinedStores,
   type ControlRequestOf,
   type WorkerReportOf,
 } from '../../protocol/messages/control-message.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { parseDeploymentId } from '../../protocol/model/boot-id.js';
-import { isBootInHistory, retiringPrefix } from '../../protocol/model/boot-history.js';
-import type { PeerBoot, RecoveredLocalStore, BootRecord } from '../../protocol/messages/log-command.js';
+import { isBootInHistory, retiringStoreReasonPrefix } from '../../protocol/model/boot-history.js';
+import type { PeerBootRecord, RecoveredLocalStore, BootRecord } from '../../protocol/messages/log-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
@@ -141,7 +141,7 @@ export class VoteEligibility {
    * Handles a peer's message about the latest boot (process start) that it has seen of this local store. If
    * the store has no record of that boot, its disk was rolled back and it loses its vote.
    */
-  remembered(peer: WorkerId, run: Omit<PeerBoot, 'id'>): void {
+  remembered(peer: WorkerId, run: Omit<PeerBootRecord, 'id'>): void {
     if (run.storeId !== this.context.self.storeId || !isRuleEnabled('boot-count-not-reused')) return;
     if (!isBootInHistory(run, this.runs)) this.distrust(`its disk is stale: ${peer} has seen a later boot`);
   }
@@ -183,7 +183,7 @@ export class VoteEligibility {
 
   private retire(reason: string): void {
     if (this.retirement !== '') return;
-    this.retirement = retiringPrefix + reason;
+    this.retirement = retiringStoreReasonPrefix + reason;
     this.logReplacement(reason);
   }
 
@@ -244,7 +244,7 @@ export class VoteEligibility {
   report(): WorkerReportOf<'store'> {
     const { storeId, bootCount, runId } = this.context.self;
     const reasons = [this.distrustReason, this.defect, this.retirement];
-    const quarantined = this.context.diskPressure.quarantined.slice(0, maxReportedQuarantines);
+    const quarantined = this.context.diskPressure.quarantined.slice(0, maxReportedQuarantinedStores);
     return {
       type: 'store',
       storeId,

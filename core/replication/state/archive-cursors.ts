@@ -26,7 +26,7 @@ export function retainLogAfterCursor(replica: Replica, cursor: ArchiveCursor): (
 /**
  * Returns the log position of the slowest backup or log archive reader, or Infinity if there is no reader.
  */
-export function archivedSeq({ archiveCursors }: Replica): number {
+export function slowestArchiveCursorSeq({ archiveCursors }: Replica): number {
   let least = Infinity;
   for (const { readSeq } of archiveCursors ?? []) least = Math.min(least, readSeq);
   return least;

@@ -15,11 +15,11 @@
  * the file system, because every write goes to the WAL first.
  */
 import type { LogFields } from '../../log-event.js';
-import { commitQuorum, type WorkerId } from '../../ring/ring-record.js';
+import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
 import type { Limits } from '../../limits.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { QuarantinedStore } from '../../protocol/model/quarantine.js';
-import type { Leader } from './leader.js';
+import type { LeaderState } from './leader.js';
 
 /** The parts of `ReplicaContext` that `DiskPressure` uses. */
 interface Dependencies {
@@ -264,7 +264,7 @@ export class DiskPressure {
   }
 
   /** Returns why a write on this leader cannot be stored, or '' if it can. */
-  reasonToRefuse(leader: Leader, kind: 'put' | 'delete'): string {
+  reasonToRefuse(leader: LeaderState, kind: 'put' | 'delete'): string {
     if (this.isLocked) return 'another process has locked a file of the primary';
     if (this.isFull || (this.isHigh && kind === 'put')) return 'the disk of the primary is full';
     if (this.shortPeers.size === 0) return '';
@@ -274,7 +274,7 @@ export class DiskPressure {
       if (!peers.has(id)) return false;
       return !this.isShort(id) || (kind === 'delete' && !hasRefused(leader, id));
     });
-    if (able.length >= commitQuorum(leader.voters.length)) return '';
+    if (able.length >= commitQuorumSize(leader.voters.length)) return '';
     return 'too few replicas have free disk space';
   }
 
@@ -282,7 +282,7 @@ export class DiskPressure {
    * Returns whether entries may be sent to a peer. A peer that is low on space receives them only if the
    * quorum needs it.
    */
-  mayFill(leader: Leader, peer: WorkerId): boolean {
+  mayFill(leader: LeaderState, peer: WorkerId): boolean {
     if (this.shortPeers.size === 0 || !this.isShort(peer)) return true;
     const waitingSince = leader.pending[0]?.acceptedAt ?? Infinity;
     return waitingSince <= this.context.now - quorumWaitMs || this.reasonToRefuse(leader, 'put') !== '';
@@ -293,7 +293,7 @@ export class DiskPressure {
  * Returns whether a peer has rejected log entries and has not caught up since. For a peer that is low on disk
  * space, this indicates that it cannot even store deletes.
  */
-function hasRefused(leader: Leader, peer: WorkerId): boolean {
+function hasRefused(leader: LeaderState, peer: WorkerId): boolean {
   const progress = leader.peers.get(peer);
   return progress?.refusedEntries === true && progress.matchSeq < leader.loggedSeq;
 }

@@ -1,19 +1,19 @@
 /**
  * Effects: the I/O that the replica state machine requests. The worker executes them in order and makes no
  * decisions of its own. An asynchronous effect has a `done` callback, which the worker calls through
- * `ReplicaMachine.resume` with the completion time.
+ * `ReplicaStateMachine.resume` with the completion time.
  */
 import type { LogFields } from '../../log-event.js';
 import type { SerializedPolicy } from '../../protocol/messages/access-policy-message.js';
 import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import type { Entry } from '../../protocol/wire/entry.js';
-import type { LogCommand, LogResult } from '../../protocol/messages/log-command.js';
+import type { LogWriterCommand, LogWriterResult } from '../../protocol/messages/log-command.js';
 import type { ReadOutcome, WriteOutcome } from '../../protocol/model/operation.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
-import type { Member, WorkerId } from '../../ring/ring-record.js';
+import type { RingMember, WorkerId } from '../../ring/ring-record.js';
 
 /** One chunk of a received snapshot, to be staged in the table file. */
-export interface StagedRows {
+export interface ReceivedSnapshotChunk {
   number: number;
   atSeq: number;
   chunk: number;
@@ -21,9 +21,9 @@ export interface StagedRows {
   last: boolean;
 }
 
-export type Effect =
+export type ReplicaEffect =
   /** Submits a command to the single log writer. Results arrive in submission order. */
-  | { type: 'log'; command: LogCommand; done: (result: LogResult) => void }
+  | { type: 'log'; command: LogWriterCommand; done: (result: LogWriterResult) => void }
   | {
       type: 'readLog';
       partition: number;
@@ -49,7 +49,7 @@ export type Effect =
   | {
       type: 'stage';
       partition: number;
-      stage: StagedRows;
+      stage: ReceivedSnapshotChunk;
       done: (outcome: 'staged' | 'full' | 'malformed') => void;
     }
   /** Installs a staged snapshot. `logTime` is the log time of its latest entry, or 0 if unknown. */
@@ -57,7 +57,7 @@ export type Effect =
   | { type: 'drop'; partition: number; done: () => void }
   | { type: 'send'; peer: WorkerId; message: PeerMessage }
   | { type: 'report'; controller: string; report: WorkerReport }
-  | { type: 'connect'; members: ReadonlyMap<WorkerId, Member> }
+  | { type: 'connect'; members: ReadonlyMap<WorkerId, RingMember> }
   | { type: 'answer'; done: () => void }
   /** Requests a call to `flush` at the end of this event loop iteration. */
   | { type: 'flush' }

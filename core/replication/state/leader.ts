@@ -2,19 +2,19 @@
  * The state of a replica that leads an epoch. A leader first syncs a majority of the voters with its log, and
  * serves as primary once the ring confirms it.
  */
-import { recordIdScope } from '../../protocol/model/idempotency.js';
-import { changedKeys, findKeyChange } from '../../protocol/wire/entry-changes.js';
+import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
+import { keysChangedByEntry, findKeyChange } from '../../protocol/wire/entry-changes.js';
 import {
-  entryContent,
-  entryKey,
+  decodeEntryContent,
+  readEntryKey,
   isMultiKeyEntry,
   toKeyString,
   type Entry,
 } from '../../protocol/wire/entry.js';
 import type { Version } from '../../protocol/model/operation.js';
 import {
-  commitQuorum,
-  hasIdentity,
+  commitQuorumSize,
+  includesReplica,
   type ReplicaIdentity,
   type LocalStoreId,
   type WorkerId,
@@ -22,7 +22,7 @@ import {
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { WriteCallback } from './effect.js';
 import type { QueueCache } from './unclaimed-jobs.js';
-import type { RowCache, CacheGeneration } from './row-cache.js';
+import type { RowCache, RowCacheGeneration } from './row-cache.js';
 
 /**
  * The replication state of a follower or learner, as seen by the leader.
@@ -57,7 +57,7 @@ export interface FollowerProgress {
   /** The log position that the follower has acknowledged as durable in this epoch. */
   matchSeq: number;
   /**
-   * Number of the latest `append` message (see `Leader.round`) whose acknowledgement confirmed `matchSeq`.
+   * Number of the latest `append` message (see `LeaderState.round`) whose acknowledgement confirmed `matchSeq`.
    */
   matchRound: number;
   /**
@@ -180,7 +180,7 @@ export interface WritePause {
   reported: boolean;
 }
 
-export interface Leader {
+export interface LeaderState {
   readonly epoch: number;
   /**
    * The first log position of the leader's epoch. It may change until the leader has durably recorded the
@@ -206,10 +206,10 @@ export interface Leader {
   /** Index of the unapplied entries: the latest one for each key. */
   unapplied: Map<string, UnappliedEntry>;
   /** This leader's part of the {@link RowCache}. A new leader starts with an empty one. */
-  readonly generation: CacheGeneration;
+  readonly generation: RowCacheGeneration;
   /**
    * Index for detecting retries of writes that are not yet applied to the table. It maps the lookup key of
-   * each idempotency record (see `recordIdScope`) to the position of its log entry.
+   * each idempotency record (see `idempotencyLookupId`) to the position of its log entry.
    */
   idempotency: Map<string, number>;
   /** Queue caches. Null until the first queue operation. */
@@ -265,8 +265,8 @@ export function createFollowerProgress(
  * Updates the leader's voters and learners, preserving the progress of those that remain. Returns the
  * progress of those that were removed.
  */
-export function setLeaderMembers(
-  leader: Leader,
+export function updateVotersAndLearners(
+  leader: LeaderState,
   self: WorkerId,
   members: { voters: ReplicaIdentity[]; learners: ReplicaIdentity[] },
   nextSeq: number,
@@ -279,7 +279,7 @@ export function setLeaderMembers(
   // store.
   for (const identity of [...members.learners, ...members.voters]) {
     if (identity.id === self || peers.has(identity.id)) continue;
-    const voter = hasIdentity(members.voters, identity);
+    const voter = includesReplica(members.voters, identity);
     const known = leader.peers.get(identity.id);
     if (known?.storeId === identity.storeId) {
       known.voter = voter;
@@ -298,14 +298,14 @@ function counts(progress: FollowerProgress): boolean {
   return progress.voter || !isRuleEnabled('voters-only');
 }
 
-export function indexUnappliedEntry(leader: Leader, key: string, seq: number): void {
+export function indexUnappliedEntry(leader: LeaderState, key: string, seq: number): void {
   leader.unapplied.set(key, { seq, previous: leader.unapplied.get(key) ?? null });
 }
 
 /**
  * Returns the position of the latest unapplied entry for `key` up to `throughSeq`, or null if there is none.
  */
-export function latestUnappliedSeq(leader: Leader, key: string, throughSeq: number): number | null {
+export function latestUnappliedSeq(leader: LeaderState, key: string, throughSeq: number): number | null {
   for (let item = leader.unapplied.get(key) ?? null; item !== null; item = item.previous) {
     if (item.seq <= throughSeq) return item.seq;
   }
@@ -318,7 +318,7 @@ export function latestUnappliedSeq(leader: Leader, key: string, throughSeq: numb
  * `appliedSeq`.
  */
 export function unindexAppliedEntries(
-  leader: Leader,
+  leader: LeaderState,
   applied: readonly Entry[],
   appliedSeq: number,
   known: RowCache,
@@ -330,19 +330,19 @@ export function unindexAppliedEntries(
     const entry = applied[at];
     if (entry === undefined) continue;
     if (leader.idempotency.size > 0) {
-      const scope = recordIdScope(entryContent(entry).idempotencyKey);
+      const scope = idempotencyLookupId(decodeEntryContent(entry).idempotencyKey);
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
     if (isMultiKeyEntry(entry)) {
-      for (const key of changedKeys(entry)) releaseChange(leader, key, entry, appliedSeq, known, settled);
+      for (const key of keysChangedByEntry(entry)) releaseChange(leader, key, entry, appliedSeq, known, settled);
     } else {
-      releaseChange(leader, toKeyString(entryKey(entry)), entry, appliedSeq, known, settled);
+      releaseChange(leader, toKeyString(readEntryKey(entry)), entry, appliedSeq, known, settled);
     }
   }
 }
 
 function releaseChange(
-  leader: Leader,
+  leader: LeaderState,
   key: string,
   entry: Entry,
   appliedSeq: number,
@@ -362,8 +362,8 @@ function releaseChange(
   settled.add(key);
 }
 
-function cacheChange(known: RowCache, generation: CacheGeneration, key: string, entry: Entry): void {
-  const change = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : entryContent(entry);
+function cacheChange(known: RowCache, generation: RowCacheGeneration, key: string, entry: Entry): void {
+  const change = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : decodeEntryContent(entry);
   const { version, contentType, value } = change;
   known.applied(generation, key, change.kind === 'delete' ? null : version, () => {
     // Copy the value. The entry's bytes are a slice of a large buffer, which they would keep alive.
@@ -372,8 +372,8 @@ function cacheChange(known: RowCache, generation: CacheGeneration, key: string, 
 }
 
 /** Returns the highest position that is durable on a commit quorum that includes the leader. */
-export function quorumSeq(leader: Leader, ownDurableSeq: number): number {
-  const needed = (isRuleEnabled('commit-quorum') ? commitQuorum(leader.voters.length) : 1) - 1;
+export function quorumDurableSeq(leader: LeaderState, ownDurableSeq: number): number {
+  const needed = (isRuleEnabled('commit-quorum') ? commitQuorumSize(leader.voters.length) : 1) - 1;
   if (needed === 0) return ownDurableSeq;
   if (needed === 1) {
     let greatest = 0;
@@ -392,8 +392,8 @@ export function quorumSeq(leader: Leader, ownDurableSeq: number): number {
 }
 
 /** Returns whether the leader and the other voters that satisfy `test` form a commit quorum. */
-export function hasQuorumWhere(leader: Leader, test: (progress: FollowerProgress) => boolean): boolean {
-  let missing = commitQuorum(leader.voters.length) - 1;
+export function hasQuorumMatching(leader: LeaderState, test: (progress: FollowerProgress) => boolean): boolean {
+  let missing = commitQuorumSize(leader.voters.length) - 1;
   if (missing === 0) return true;
   for (const progress of leader.peers.values()) {
     if (counts(progress) && test(progress)) missing -= 1;

@@ -9,7 +9,7 @@
  * unread when it resumes. Skipped time is never made up, so log time falls behind the wall clock by that
  * amount.
  */
-import { entryLogTime, type Entry } from '../../protocol/wire/entry.js';
+import { readEntryTimestamp, type Entry } from '../../protocol/wire/entry.js';
 import type { Limits } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from './replica-context.js';
@@ -40,7 +40,7 @@ export function advanceUptime(context: ReplicaContext, now: number): void {
 /** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
 export function resetLogTimeFromEntry(context: ReplicaContext, replica: Replica, newest?: Entry): void {
   if (newest === undefined || !isRuleEnabled('log-time-is-monotonic')) return;
-  replica.logTimeAtZero = entryLogTime(newest) - context.awakeMs;
+  replica.logTimeAtZero = readEntryTimestamp(newest) - context.awakeMs;
 }
 
 /**

@@ -11,18 +11,18 @@
  */
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/wire/entry.js';
-import type { EpochStart, LogCommand, RecoveredReplica } from '../../protocol/messages/log-command.js';
+import type { EpochStart, LogWriterCommand, RecoveredReplica } from '../../protocol/messages/log-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { changedKeys } from '../../protocol/wire/entry-changes.js';
+import { keysChangedByEntry } from '../../protocol/wire/entry-changes.js';
 
 /**
  * Maximum number of epoch boundaries (an epoch and its first log position) that a log retains and sends to
  * peers. The latest are kept.
  */
-export const epochStartsMax = 1_024;
+export const maxRetainedEpochStarts = 1_024;
 
 /** The state that the log writer has confirmed as durable. */
-export interface DurableLog {
+export interface DurableLogState {
   syncedEpoch: number;
   epochStarts: EpochStart[];
   lastSeq: number;
@@ -31,7 +31,7 @@ export interface DurableLog {
 }
 
 /** The log command that makes a log match that of an epoch's leader. */
-export type SyncCommand = Extract<LogCommand, { type: 'sync' }>;
+export type SyncLogToLeaderCommand = Extract<LogWriterCommand, { type: 'sync' }>;
 
 type Recovered = Pick<
   RecoveredReplica,
@@ -61,7 +61,7 @@ export class PartitionLog {
   tailBase: number;
   /** Approximate size of the log on disk. */
   bytes: number;
-  private readonly disk: DurableLog;
+  private readonly disk: DurableLogState;
   private entries: Entry[];
   private beforeSync: { entries: Entry[]; tailBase: number } | null = null;
   /** Index of the latest entry for each key. Null until a follower serves a read. */
@@ -85,7 +85,7 @@ export class PartitionLog {
     this.entries = found.tail;
   }
 
-  get durable(): Readonly<DurableLog> {
+  get durable(): Readonly<DurableLogState> {
     return this.disk;
   }
 
@@ -126,7 +126,7 @@ export class PartitionLog {
 
   /** Returns whether the entry at `seq` in the durable log was written in `epoch`. */
   hasDurable(epoch: number, seq: number): boolean {
-    return seq <= this.disk.lastSeq && epochAt(this.disk.epochStarts, seq) === epoch;
+    return seq <= this.disk.lastSeq && epochAtLogPosition(this.disk.epochStarts, seq) === epoch;
   }
 
   /**
@@ -165,7 +165,7 @@ export class PartitionLog {
    * Makes the in-memory log match the leader's, as described by a sync command. Call `markSynced` once the
    * command is durable, or `reset` if it fails.
    */
-  sync({ epoch, epochStarts, cutTo, entries, snapshot }: SyncCommand): void {
+  sync({ epoch, epochStarts, cutTo, entries, snapshot }: SyncLogToLeaderCommand): void {
     this.beforeSync = { entries: [...this.entries], tailBase: this.tailBase };
     if (snapshot !== null) {
       assert(snapshot.atSeq === cutTo, 'the log must start at the snapshot position');
@@ -191,7 +191,7 @@ export class PartitionLog {
     this.commitSeq = Math.min(this.commitSeq, firstSeq - 1);
   }
 
-  markSynced({ epoch, epochStarts, cutTo, entries }: SyncCommand): void {
+  markSynced({ epoch, epochStarts, cutTo, entries }: SyncLogToLeaderCommand): void {
     this.beforeSync = null;
     this.disk.syncedEpoch = epoch;
     this.disk.epochStarts = epochStarts;
@@ -281,7 +281,7 @@ export class PartitionLog {
 }
 
 /** Returns the epoch in which position `seq` was written, or 0 if `starts` does not cover it. */
-export function epochAt(starts: readonly EpochStart[], seq: number): number {
+export function epochAtLogPosition(starts: readonly EpochStart[], seq: number): number {
   for (let index = starts.length - 1; index >= 0; index -= 1) {
     const start = starts[index];
     if (start !== undefined && start.firstSeq <= seq) return start.epoch;
@@ -291,7 +291,7 @@ export function epochAt(starts: readonly EpochStart[], seq: number): number {
 
 /**
  * A follower's index, by key, of its committed but unapplied entries. A primary maintains such an index on
- * every write (`Leader.unapplied`). A follower builds this one lazily on reads, so that writes incur no cost,
+ * every write (`LeaderState.unapplied`). A follower builds this one lazily on reads, so that writes incur no cost,
  * and discards it when entries are applied to the table.
  */
 class RecentEntries {
@@ -305,7 +305,7 @@ class RecentEntries {
    */
   newestSeq(log: PartitionLog, key: string, throughSeq: number): number | null {
     for (let seq = Math.max(this.through, log.tailBase) + 1; seq <= throughSeq; seq += 1) {
-      for (const changed of changedKeys(log.unappliedAt(seq))) this.seqs.set(changed, seq);
+      for (const changed of keysChangedByEntry(log.unappliedAt(seq))) this.seqs.set(changed, seq);
     }
     this.through = Math.max(this.through, throughSeq);
     const seq = this.seqs.get(key) ?? 0;

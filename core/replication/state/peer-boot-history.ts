@@ -2,7 +2,7 @@
  * A worker's record of the latest boot of each peer's local store. A worker whose disk was replaced has a new
  * local store, but the old one remains on record because the old disk may return.
  */
-import type { PeerBoot } from '../../protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../protocol/messages/log-command.js';
 import type { LastKnownBoot } from '../../protocol/model/boot-history.js';
 import type { LocalStoreId, WorkerId } from '../../ring/ring-record.js';
 
@@ -11,7 +11,7 @@ export const maxTrackedLocalStores = 4;
 
 export class PeerBootHistory {
   /** The latest boot of each local store, by worker. The most recently seen is last. */
-  private readonly runs = new Map<WorkerId, PeerBoot[]>();
+  private readonly runs = new Map<WorkerId, PeerBootRecord[]>();
 
   /** The write position that each worker last reported for its current local store. This is not persisted. */
   private readonly positions = new Map<WorkerId, LastKnownBoot & { storeId: LocalStoreId }>();
@@ -28,22 +28,22 @@ export class PeerBootHistory {
     this.positions.set(id, { storeId, ...run });
   }
 
-  remember(run: PeerBoot): void {
+  remember(run: PeerBootRecord): void {
     const others = (this.runs.get(run.id) ?? []).filter(({ storeId }) => storeId !== run.storeId);
     this.runs.set(run.id, [...others, { ...run }].slice(-maxTrackedLocalStores));
   }
 
   /** Returns the latest boot of a specific local store. */
-  of(id: WorkerId, storeId: LocalStoreId): PeerBoot | undefined {
+  of(id: WorkerId, storeId: LocalStoreId): PeerBootRecord | undefined {
     return this.runs.get(id)?.find((run) => run.storeId === storeId);
   }
 
   /** Returns the latest boot of the worker's most recently seen local store. */
-  latest(id: WorkerId): PeerBoot | undefined {
+  latest(id: WorkerId): PeerBootRecord | undefined {
     return this.runs.get(id)?.at(-1);
   }
 
-  all(): PeerBoot[] {
+  all(): PeerBootRecord[] {
     return [...this.runs.values()].flat();
   }
 }

@@ -6,8 +6,8 @@ import type { LogFields } from '../../log-event.js';
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
 import { assert } from '../../assert.js';
 import type { Limits } from '../../limits.js';
-import type { Checksum, Entry } from '../../protocol/wire/entry.js';
-import type { LogCommand, LogResult, PeerBoot } from '../../protocol/messages/log-command.js';
+import type { ChecksumFunction, Entry } from '../../protocol/wire/entry.js';
+import type { LogWriterCommand, LogWriterResult, PeerBootRecord } from '../../protocol/messages/log-command.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import { isEpochInRange } from '../../ring/epoch-bounds.js';
@@ -17,11 +17,11 @@ import type { PeerFlowControl } from '../primary/peer-flow-control.js';
 import type { ReadMode } from '../primary/read-lease.js';
 import { VoteEligibility } from '../roles/vote-eligibility.js';
 import { DiskPressure } from './disk-pressure.js';
-import type { Effect } from './effect.js';
+import type { ReplicaEffect } from './effect.js';
 import { RowCache } from './row-cache.js';
 import { ReplicaStats } from './replica-stats.js';
 import { PeerBootHistory } from './peer-boot-history.js';
-import { createReplica, resetToDurable, type Replica } from './replica.js';
+import { createReplica, resetReplicaToDurableState, type Replica } from './replica.js';
 
 /** A reading of the monotonic clock and the wall clock. */
 export interface ClockReading {
@@ -33,7 +33,7 @@ export interface ClockReading {
 
 /** The state of one connected peer. */
 export interface PeerState {
-  run: PeerBoot;
+  run: PeerBootRecord;
   /**
    * True if this worker has persisted the peer's current boot (process start). That happens only once the
    * peer takes part in replication, so a boot from a rolled-back disk is never recorded.
@@ -93,7 +93,7 @@ export class ReplicaContext {
    * this outdated time.
    */
   previousStepAt = 0;
-  effects: Effect[] = [];
+  effects: ReplicaEffect[] = [];
   ring: RingRecord | null = null;
   readonly replicas = new Map<number, Replica>();
   /** Connected peers. */
@@ -136,7 +136,7 @@ export class ReplicaContext {
   activeTransfers = 0;
   private readonly loggedAt = new Map<string, number>();
   /** Log commands that could not be written to disk and must be retried, keyed by `settingKey`. */
-  private readonly unwritten = new Map<string, LogCommand>();
+  private readonly unwritten = new Map<string, LogWriterCommand>();
   readonly diskPressure = new DiskPressure(this);
   readonly rowCache: RowCache;
   readonly eligibility: VoteEligibility;
@@ -150,7 +150,7 @@ export class ReplicaContext {
     readonly self: LocalIdentity,
     readonly clusterId: string,
     readonly limits: Limits,
-    readonly checksum: Checksum,
+    readonly checksum: ChecksumFunction,
     readonly stats = new ReplicaStats(),
     position: () => number = () => 0,
   ) {
@@ -158,13 +158,13 @@ export class ReplicaContext {
     this.eligibility = new VoteEligibility(this, position);
   }
 
-  takeEffects(): Effect[] {
+  takeEffects(): ReplicaEffect[] {
     const { effects } = this;
     this.effects = [];
     return effects;
   }
 
-  emit(effect: Effect): void {
+  emit(effect: ReplicaEffect): void {
     this.effects.push(effect);
   }
 
@@ -256,7 +256,7 @@ export class ReplicaContext {
    * Submits a replica's command to the log writer. On failure, the replica stalls until its pending commands
    * complete, and its in-memory state is then reset to the durable state.
    */
-  persist(replica: Replica, command: LogCommand, after: { done: () => void; failed?: () => void }): void {
+  persist(replica: Replica, command: LogWriterCommand, after: { done: () => void; failed?: () => void }): void {
     const { partition } = replica;
     assert(!replica.stalled, 'a stalled replica must not submit log commands', { partition });
     replica.writesInFlight += 1;
@@ -276,7 +276,7 @@ export class ReplicaContext {
           after.failed?.();
         }
         if (replica.stalled && replica.writesInFlight === 0) {
-          resetToDurable(replica);
+          resetReplicaToDurableState(replica);
           this.unmeasuredBytes = Infinity;
         }
       },
@@ -287,9 +287,9 @@ export class ReplicaContext {
    * Submits a command to the log writer without waiting for the result. A command that stores state needed
    * after a restart is retried while the disk is full or locked.
    */
-  submit(command: LogCommand, onDiskFull: () => void = () => undefined): void {
+  submit(command: LogWriterCommand, onDiskFull: () => void = () => undefined): void {
     const key = settingKey(command);
-    const done = (result: LogResult) => {
+    const done = (result: LogWriterResult) => {
       this.recordResult(result);
       this.unwritten.delete(key);
       if (result.status !== 'full' && result.status !== 'locked') return;
@@ -310,7 +310,7 @@ export class ReplicaContext {
     for (const command of commands) this.submit(command);
   }
 
-  private recordResult({ status }: LogResult): void {
+  private recordResult({ status }: LogWriterResult): void {
     if (status !== 'refused') this.diskPressure.recordWrite(status);
   }
 }
@@ -319,7 +319,7 @@ export class ReplicaContext {
  * Returns the name of the setting that a command persists for the next boot. A later command with the same
  * name supersedes an earlier one. Returns '' if the next boot does not depend on the command.
  */
-function settingKey(command: LogCommand): string {
+function settingKey(command: LogWriterCommand): string {
   const { type } = command;
   if (type === 'peerRun') return `run of ${command.run.id} ${command.run.storeId}`;
   return type === 'lease' || type === 'ring' || type === 'home' ? type : '';

@@ -2,14 +2,14 @@
  * Measures how far a voter lags behind the commit position. The lag in entries is computed directly. The lag
  * in time is the age of a sampled commit position, which grows until the voter reaches that position.
  */
-import type { Leader, FollowerProgress } from './leader.js';
+import type { LeaderState, FollowerProgress } from './leader.js';
 import type { Replica } from './replica.js';
 
 /**
  * Updates the measurement of how long a follower has been behind the commit position. The leader calls this
  * on each tick.
  */
-export function recordLag(replica: Replica, { lag, matchSeq }: FollowerProgress, now: number): void {
+export function recordFollowerLag(replica: Replica, { lag, matchSeq }: FollowerProgress, now: number): void {
   if (matchSeq >= replica.log.commitSeq) {
     lag.seq = 0;
     lag.lagMs = 0;
@@ -29,7 +29,7 @@ export function recordLag(replica: Replica, { lag, matchSeq }: FollowerProgress,
  * Returns the largest replication lag among a partition's voters, in entries and in milliseconds. A voter
  * that has not synced with this leader yet is assumed to have all entries of earlier epochs.
  */
-export function slowestLag(replica: Replica, leader: Leader): { entries: number; lagMs: number } {
+export function slowestVoterLag(replica: Replica, leader: LeaderState): { entries: number; lagMs: number } {
   const slowest = { entries: 0, lagMs: 0 };
   for (const { voter, synced, matchSeq, lag } of leader.peers.values()) {
     if (!voter) continue;

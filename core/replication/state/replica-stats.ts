@@ -6,7 +6,7 @@
  *                           └───first follower──▶ durable on a follower ──┴▶ quorum ──reply──▶ response
  */
 import { BucketHistogram, latencyBuckets } from '../../histogram.js';
-import type { Leader } from './leader.js';
+import type { LeaderState } from './leader.js';
 
 const msPerSecond = 1_000;
 
@@ -47,7 +47,7 @@ export class ReplicaStats {
   constructor(private readonly timesWrites = true) {}
 
   /** Records that the entries after `afterSeq` are submitted to the local log and the followers. */
-  recordSubmitted(leader: Leader, afterSeq: number, throughSeq: number, now: number): void {
+  recordSubmitted(leader: LeaderState, afterSeq: number, throughSeq: number, now: number): void {
     if (!this.timesWrites && !this.keepsTimes) return;
     const { pending, submitted } = leader;
     for (let index = pending.length - 1; index >= 0; index -= 1) {
@@ -67,7 +67,7 @@ export class ReplicaStats {
    * Records that a voter has all entries up to `seq`. Only the first voter to acknowledge an entry is
    * measured.
    */
-  recordFollowerAck(leader: Leader, seq: number, now: number): void {
+  recordFollowerAck(leader: LeaderState, seq: number, now: number): void {
     const { submitted } = leader;
     for (let first = submitted[0]; first !== undefined && first.throughSeq <= seq; first = submitted[0]) {
       this.firstFollower.record((now - first.at) / msPerSecond, first.count);

@@ -18,7 +18,7 @@ import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/mess
 import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
 import type { ArchiveCursor } from './archive-cursors.js';
 import type { WriteCallback } from './effect.js';
-import type { Leader } from './leader.js';
+import type { LeaderState } from './leader.js';
 import { PartitionLog } from './partition-log.js';
 
 /** The read leases that this replica has granted. Times are on its own monotonic clock. */
@@ -102,7 +102,7 @@ export interface Replica {
    * lease in that epoch.
    */
   releasedEpoch: number;
-  leader: Leader | null;
+  leader: LeaderState | null;
   receiver: FollowerSyncState | null;
   /**
    * True if the table is being replaced by a snapshot or dropped. The replica then serves no reads and
@@ -156,7 +156,7 @@ export interface Replica {
 }
 
 export function createReplica(partition: number): Replica {
-  return replicaFromRecovered({
+  return createReplicaFromDiskState({
     partition,
     promisedEpoch: 0,
     syncedEpoch: 0,
@@ -174,7 +174,7 @@ export function createReplica(partition: number): Replica {
   });
 }
 
-export function replicaFromRecovered(found: RecoveredReplica): Replica {
+export function createReplicaFromDiskState(found: RecoveredReplica): Replica {
   return {
     partition: found.partition,
     promisedEpoch: found.promisedEpoch,
@@ -216,7 +216,7 @@ export function replicaFromRecovered(found: RecoveredReplica): Replica {
  * the leader's commit position.
  */
 export function recordLeaderCommit(replica: Replica, now: number): void {
-  if (replica.awaitedSeq > 0) recordCaughtUp(replica);
+  if (replica.awaitedSeq > 0) updateStalenessBound(replica);
   if (replica.awaitedSeq > 0) return;
   if (replica.log.durableCommitSeq >= replica.log.commitSeq) {
     replica.freshAt = now;
@@ -227,14 +227,14 @@ export function recordLeaderCommit(replica: Replica, now: number): void {
 }
 
 /** Updates the staleness bound. Call this after more of the log has become durable. */
-export function recordCaughtUp(replica: Replica): void {
+export function updateStalenessBound(replica: Replica): void {
   if (replica.awaitedSeq === 0 || replica.log.durableCommitSeq < replica.awaitedSeq) return;
   replica.freshAt = replica.awaitedAt;
   replica.awaitedSeq = 0;
 }
 
 /** Returns the leading entries that fit in `bytesMax`. The first entry is always included. */
-export function takeEntriesWithin(entries: Entry[], bytesMax: number): Entry[] {
+export function takeEntriesUpToBytes(entries: Entry[], bytesMax: number): Entry[] {
   let bytes = 0;
   const count = entries.findIndex((entry) => {
     bytes += entry.bytes.length;
@@ -244,7 +244,7 @@ export function takeEntriesWithin(entries: Entry[], bytesMax: number): Entry[] {
 }
 
 /** Returns the total size of the entries up to position `seq`, in bytes. */
-export function entryBytesUpTo(seq: number, entries: readonly Entry[]): number {
+export function sumEntryBytesUpToSeq(seq: number, entries: readonly Entry[]): number {
   let bytes = 0;
   for (const entry of entries) {
     if (entry.seq > seq) break;
@@ -254,7 +254,7 @@ export function entryBytesUpTo(seq: number, entries: readonly Entry[]): number {
 }
 
 /** Releases applied entries from memory, except those that must follow an incoming snapshot. */
-export function releaseApplied({ receiver, log }: Replica): void {
+export function releaseAppliedEntries({ receiver, log }: Replica): void {
   const snapshot = receiver?.epoch === log.syncedEpoch ? receiver.snapshot : null;
   log.release(snapshot?.atSeq);
 }
@@ -263,12 +263,12 @@ export function releaseApplied({ receiver, log }: Replica): void {
  * Reverts a replica's memory to the state on disk. Call this after a log command has failed, once all its
  * pending log commands have completed.
  */
-export function resetToDurable(replica: Replica): void {
+export function resetReplicaToDurableState(replica: Replica): void {
   assert(replica.writesInFlight === 0, 'a replica must not be reset with log commands in flight');
   replica.log.reset();
   replica.stalled = false;
   replica.receiver = null;
-  releaseApplied(replica);
+  releaseAppliedEntries(replica);
 }
 
 /**

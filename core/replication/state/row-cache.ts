@@ -37,7 +37,7 @@ const valueShareMax = 1 / 4;
  * The part of the row cache that belongs to one leader of one partition. A new leader gets a new, empty
  * generation, because the rows that an earlier leader cached may be stale.
  */
-export interface CacheGeneration {
+export interface RowCacheGeneration {
   /** Unique number that separates this leader's cached versions from those of other leaders. */
   number: number;
   young: Map<string, HeldRow>;
@@ -53,9 +53,9 @@ export class RowCache {
   private readonly versions: VersionCache;
   private readonly rowBytesMax: number;
   /** The cache generations (one per leader) whose `young` map contains rows. */
-  private readonly withYoungRows = new Set<CacheGeneration>();
+  private readonly withYoungRows = new Set<RowCacheGeneration>();
   /** The cache generations (one per leader) whose `old` map contains rows. */
-  private withOldRows: CacheGeneration[] = [];
+  private withOldRows: RowCacheGeneration[] = [];
   private youngBytes = 0;
   private generations = 0;
 
@@ -65,12 +65,12 @@ export class RowCache {
     this.versions = new VersionCache(bytesMax / 2);
   }
 
-  newGeneration(): CacheGeneration {
+  newGeneration(): RowCacheGeneration {
     this.generations += 1;
     return { number: this.generations, young: new Map(), old: new Map() };
   }
 
-  get(generation: CacheGeneration, key: string): CachedRow | undefined {
+  get(generation: RowCacheGeneration, key: string): CachedRow | undefined {
     const known = rowIn(generation, key);
     if (known !== undefined) return known;
     const version = this.versions.get(generation.number, key);
@@ -80,7 +80,7 @@ export class RowCache {
   /**
    * Records a change that was applied to the table. `row` is called only if the key's row is already cached.
    */
-  applied(generation: CacheGeneration, key: string, version: Version | null, row: () => Row): void {
+  applied(generation: RowCacheGeneration, key: string, version: Version | null, row: () => Row): void {
     // Update the version even if the row is cached, so that evicting the row cannot expose an older version.
     this.versions.put(generation.number, key, version);
     if (rowIn(generation, key) !== undefined) this.putRow(generation, key, version === null ? null : row());
@@ -90,13 +90,13 @@ export class RowCache {
    * Caches a row that was read from the table. The caller must ensure that the log has no newer committed
    * entry for the key.
    */
-  read(generation: CacheGeneration, key: string, row: Row | null): void {
+  read(generation: RowCacheGeneration, key: string, row: Row | null): void {
     if (row !== null && rowIn(generation, key)?.row === row) return;
     if (!this.putRow(generation, key, row)) this.versions.put(generation.number, key, row?.version ?? null);
   }
 
   /** Caches a row. If it is null or too large, evicts the key's row instead and returns false. */
-  private putRow(generation: CacheGeneration, key: string, row: Row | null): boolean {
+  private putRow(generation: RowCacheGeneration, key: string, row: Row | null): boolean {
     const { young, old } = generation;
     const before = young.get(key);
     if (before !== undefined) this.youngBytes -= sizeOf(key, before.row);
@@ -124,7 +124,7 @@ export class RowCache {
   }
 }
 
-function rowIn({ young, old }: CacheGeneration, key: string): HeldRow | undefined {
+function rowIn({ young, old }: RowCacheGeneration, key: string): HeldRow | undefined {
   return young.get(key) ?? old.get(key);
 }
 

@@ -9,7 +9,7 @@
  *
  *     record   key length u16 | epoch f64 | seq f64 (0: the key does not exist) | key
  *
- * Each leader caches under its own generation number (see `CacheGeneration`). Records do not store that
+ * Each leader caches under its own generation number (see `RowCacheGeneration`). Records do not store that
  * number: it is part of the hash, which differs between generations for the same key.
  */
 import type { Version } from '../../protocol/model/operation.js';

@@ -7,16 +7,16 @@
 import { assert } from '../../assert.js';
 import type { Entry } from '../../protocol/wire/entry.js';
 import type { AcknowledgedPosition } from '../../protocol/messages/log-command.js';
-import { oldestFormat } from '../../ring/data-format.js';
+import { oldestDataFormat } from '../../ring/data-format.js';
 import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { archivedSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
+import { slowestArchiveCursorSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
 import { historyQuotaPerLog } from '../state/history-quota.js';
 import { unindexAppliedEntries } from '../state/leader.js';
-import { releaseApplied, type Replica } from '../state/replica.js';
-import { ApplySchedule } from './apply-schedule.js';
+import { releaseAppliedEntries, type Replica } from '../state/replica.js';
+import { LogApplySchedule } from './apply-schedule.js';
 
 const batchEntriesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
@@ -52,7 +52,7 @@ interface Batch {
 }
 
 /** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
-export class TableApplier {
+export class LogEntryApplier {
   private isApplying = false;
   /**
    * The entries of the current batch, by replica, that are applied to the table but not yet released from
@@ -67,7 +67,7 @@ export class TableApplier {
   private walBytesMax = Infinity;
   private retryAt = -Infinity;
   private waitingSinceTurn = 0;
-  private readonly turns: ApplySchedule;
+  private readonly turns: LogApplySchedule;
   /** Number of entries in memory at the last measurement. */
   private entries = 0;
   /**
@@ -82,7 +82,7 @@ export class TableApplier {
   private allLogsBytes = 0;
 
   constructor(private readonly context: ReplicaContext) {
-    this.turns = new ApplySchedule(context.self.id, context.limits.applyDelayMs);
+    this.turns = new LogApplySchedule(context.self.id, context.limits.applyDelayMs);
   }
 
   /** True if some entries that were applied to the table have not been released from memory yet. */
@@ -229,7 +229,7 @@ export class TableApplier {
     this.context.emit({
       type: 'apply',
       batches: batches.map(({ replica, entries }) => ({ partition: replica.partition, entries })),
-      dataFormat: this.context.ring?.formatVersion ?? oldestFormat,
+      dataFormat: this.context.ring?.formatVersion ?? oldestDataFormat,
       done: (outcome) => {
         if (outcome === 'applied') {
           this.walBytesMax *= 2;
@@ -275,7 +275,7 @@ export class TableApplier {
     replica.log.markApplied(entries.length);
     if (replica.leader !== null)
       unindexAppliedEntries(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
-    releaseApplied(replica);
+    releaseAppliedEntries(replica);
     this.wake(replica);
   }
 
@@ -333,7 +333,7 @@ export class TableApplier {
   private archiveSeq(replica: Replica): number {
     const { isScarce, isLogTooLarge } = this.context.diskPressure;
     const hasSpace = !isScarce && !isLogTooLarge && this.allLogsBytes <= archiveRetentionBytesMax;
-    return hasSpace ? archivedSeq(replica) : Infinity;
+    return hasSpace ? slowestArchiveCursorSeq(replica) : Infinity;
   }
 
   private trim(replica: Replica): void {

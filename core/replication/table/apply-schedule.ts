@@ -6,7 +6,7 @@
  */
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 
-export class ApplySchedule {
+export class LogApplySchedule {
   private ring: RingRecord | null = null;
   private place = 0;
 

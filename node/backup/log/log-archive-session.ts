@@ -3,16 +3,16 @@
  * of the followed partitions to the child process and forwards the child's reports to the controller. If a
  * log is compacted before its entries were sent, it reports the gap and continues after it.
  */
-import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import type {
   LogArchiveCommand,
   LogArchiveCommandOf,
   LogArchiveReport,
   LogArchiveReportOf,
 } from '../../../core/backup/log-archive-message.js';
-import { CommittedFeed, type CommittedEntrySource } from '../committed-feed.js';
+import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
-import type { BackupChild } from '../supervisor.js';
+import type { BackupChildProcess } from '../supervisor.js';
 
 type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 
@@ -23,7 +23,7 @@ type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 const maxStoredReports = 128;
 
 export class LogArchiveSession {
-  private readonly committedFeed: CommittedFeed;
+  private readonly committedFeed: CommittedEntryFeed;
   /**
    * Log positions that the current archive file must include before it is closed and uploaded. Null unless
    * the controller has requested this with a `seal` command.
@@ -39,10 +39,10 @@ export class LogArchiveSession {
   constructor(
     private run: string,
     private readonly replicas: CommittedEntrySource,
-    private readonly child: BackupChild<LogArchiverCommand>,
+    private readonly child: BackupChildProcess<LogArchiverCommand>,
     private report: (report: LogArchiveReport) => void,
   ) {
-    this.committedFeed = new CommittedFeed({
+    this.committedFeed = new CommittedEntryFeed({
       replicas,
       send: (packed) => child.send({ type: 'entries', packed }),
       onGap: (partition, firstSeq) => this.reportGap(partition, firstSeq),
@@ -116,7 +116,7 @@ export class LogArchiveSession {
     for (const partition of partitions) this.committedFeed.unfollow(partition);
     const { run } = this;
     if (partitions.length > 0)
-      this.report({ type: 'lost', run, partitions: [...partitions], reason: sanitizeReason(reason) });
+      this.report({ type: 'lost', run, partitions: [...partitions], reason: sanitizeFailureReason(reason) });
   }
 
   onMessage(message: LogArchiverReport): void {
@@ -180,7 +180,7 @@ export class LogArchiveSession {
   /** Ends the session after the child has failed, and reports all outstanding work as failed. */
   onChildExit(reason: string): void {
     if (this.isEnded) return;
-    const text = sanitizeReason(`the log archiver process exited: ${reason}`);
+    const text = sanitizeFailureReason(`the log archiver process exited: ${reason}`);
     const { run, pendingRestorePoint, isLookupPending } = this;
     this.reportLost(this.committedFeed.partitions, text);
     this.end();

@@ -15,7 +15,7 @@ import type { Logger } from '../../../platform/logger.js';
 import type { CommittedEntrySource } from '../committed-feed.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { LogArchiveSession } from './log-archive-session.js';
-import { createChildProcessStarter, type StartChild } from '../supervisor.js';
+import { createChildProcessStarter, type ChildProcessStarter } from '../supervisor.js';
 
 export interface LogArchiveSupervisorOptions {
   worker: string;
@@ -25,7 +25,7 @@ export interface LogArchiveSupervisorOptions {
   /**
    * Starts the child process that writes the log archive. Tests replace it with an in-process implementation.
    */
-  startChild?: StartChild<LogArchiverCommand, LogArchiverReport>;
+  startChild?: ChildProcessStarter<LogArchiverCommand, LogArchiverReport>;
   /** Calls `run` periodically, and returns a function that stops it. Defaults to `setInterval`. */
   repeat?: (intervalMs: number, run: () => void) => () => void;
 }

@@ -7,7 +7,7 @@
  */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import { InvalidMetadataError } from '../../../core/backup/metadata.js';
 import type {
   LogArchiveCommandOf,
@@ -26,8 +26,8 @@ import { writeLatestPointer } from '../../../backup/format/latest-pointer.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { checkBaseBackup, hasRestorePoint } from '../../../backup/verify/restore-point-dependencies.js';
-import { TailFile } from '../log-tail-file.js';
-import { putAndVerify, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
+import { LogTailFileBuilder } from '../log-tail-file.js';
+import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
 
@@ -70,7 +70,7 @@ export function createMessageHandler(send: (message: LogArchiverReport) => void)
 
 export class LogArchiver {
   private readonly fileBytes: number;
-  private tail: TailFile;
+  private tail: LogTailFileBuilder;
   private fileCount = 0;
   /** Name of the last restore point that this process wrote. */
   private lastRestorePoint = '';
@@ -81,7 +81,7 @@ export class LogArchiver {
 
   constructor(private readonly options: LogArchiverOptions) {
     this.fileBytes = options.fileBytes ?? defaultFileBytes;
-    this.tail = new TailFile(this.fileBytes);
+    this.tail = new LogTailFileBuilder(this.fileBytes);
   }
 
   enqueue(message: Exclude<LogArchiverCommand, { type: 'begin' }>): void {
@@ -124,11 +124,11 @@ export class LogArchiver {
     if (tail.isEmpty) return;
     // Allow only one upload at a time, to limit memory use.
     await this.upload;
-    this.tail = new TailFile(this.fileBytes);
+    this.tail = new LogTailFileBuilder(this.fileBytes);
     this.upload = this.storeFile(tail).catch((error: unknown) => this.fail(error));
   }
 
-  private async storeFile(tail: TailFile): Promise<void> {
+  private async storeFile(tail: LogTailFileBuilder): Promise<void> {
     const ranges = tail.coveredRanges;
     const { content, rows } = await tail.seal();
     const { location, worker, attempt, wall } = this.options;
@@ -147,7 +147,7 @@ export class LogArchiver {
         return { ...stored, name: stored.name.slice(directory.length) };
       } catch (error) {
         if (!(error instanceof TargetError)) throw error;
-        this.report({ type: 'delayed', run: location.run, reason: sanitizeReason(error.message) });
+        this.report({ type: 'delayed', run: location.run, reason: sanitizeFailureReason(error.message) });
         await pause(retryDelayMs);
       }
     }
@@ -162,7 +162,7 @@ export class LogArchiver {
     const reason = await captureTargetError(async () => {
       if (command.type === 'checkedMark') log.isIntact = await this.checkDependencies(command);
       if (!log.isIntact) return;
-      await putAndVerify(target, name, content);
+      await uploadAndVerifyFile(target, name, content);
       this.lastRestorePoint = name;
       await writeLatestPointer(target, directory, 'mark', path.posix.basename(name));
     });
@@ -224,6 +224,6 @@ async function captureTargetError(action: () => Promise<unknown>): Promise<strin
     return '';
   } catch (error) {
     if (!(error instanceof TargetError)) throw error;
-    return sanitizeReason(error.message === '' ? error.kind : error.message);
+    return sanitizeFailureReason(error.message === '' ? error.kind : error.message);
   }
 }

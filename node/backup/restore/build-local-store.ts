@@ -6,14 +6,14 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { assert } from '../../../core/assert.js';
-import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
+import { rewriteTransactionResultEpoch, rewriteExpiryRecordEpoch } from '../../../core/backup/version-rewrite.js';
 import type { RestoreCommand } from '../../../core/backup/restore-message.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
 import { TableFile } from '../../storage/table/table-file.js';
 import { rowChecksum, type StoredIdempotencyRecord, type StoredRow } from '../../../platform/row-checksum.js';
-import { type SnapshotRecord, logTimeRecord, toSnapshotRecord } from '../../storage/table/snapshot-record.js';
+import { type SnapshotRecord, createLogTimestampRecord, toSnapshotRecord } from '../../storage/table/snapshot-record.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
 export interface RestoredPartition {
@@ -142,14 +142,14 @@ function contentBytes(record: SnapshotRecord): number {
 function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
   const { partition, seq, logTime } = source;
   for (const { key, seq: at, contentType, value: old } of source.rows()) {
-    const row = { key, epoch, seq: at, contentType, value: rewriteValueEpoch(key, old, epoch) };
+    const row = { key, epoch, seq: at, contentType, value: rewriteExpiryRecordEpoch(key, old, epoch) };
     yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
   }
   for (const record of source.idempotencyRecords()) {
     const result = record.result === undefined ? {} : { result: rewriteResult(record.result, epoch) };
     yield toSnapshotRecord(partition, { ...record, epoch, ...result });
   }
-  yield logTimeRecord(partition, seq, logTime);
+  yield createLogTimestampRecord(partition, seq, logTime);
 }
 
 /**
@@ -157,5 +157,5 @@ function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator
  * Latin-1 string.
  */
 function rewriteResult(result: string, epoch: number): string {
-  return Buffer.from(rewriteResultEpoch(Buffer.from(result, 'latin1'), epoch)).toString('latin1');
+  return Buffer.from(rewriteTransactionResultEpoch(Buffer.from(result, 'latin1'), epoch)).toString('latin1');
 }

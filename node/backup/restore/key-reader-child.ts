@@ -2,19 +2,19 @@
  * Child process that reads keys from a backup on behalf of `key-reader.ts`. During a key restore, only this
  * process accesses the backup target.
  */
-import { KeySource } from '../../../backup/read/key-source.js';
-import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
+import { BackupKeyBatchReader } from '../../../backup/read/key-source.js';
+import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
 import { createPrivateDirectory } from '../../../platform/private-directory.js';
-import type { KeyReaderResponse, KeyReaderRequest } from './key-reader.js';
+import type { BackupKeyReaderResponse, BackupKeyReaderRequest } from './key-reader.js';
 
 /** Returns the message handler of the `key-reader` child process. */
-export function createMessageHandler(send: (message: KeyReaderResponse) => void) {
-  let batches: AsyncGenerator<KeyBatch, void, undefined> | null = null;
-  return async (message: KeyReaderRequest): Promise<void> => {
+export function createMessageHandler(send: (message: BackupKeyReaderResponse) => void) {
+  let batches: AsyncGenerator<RestoredRowBatch, void, undefined> | null = null;
+  return async (message: BackupKeyReaderRequest): Promise<void> => {
     try {
       if (message.type === 'begin') {
         const workDirectory = createPrivateDirectory(message.task.workDirectory, 'kvorum-keys-');
-        const source = await KeySource.open({ ...message.task, workDirectory }, () => Date.now());
+        const source = await BackupKeyBatchReader.open({ ...message.task, workDirectory }, () => Date.now());
         batches = source.batches();
         send({ type: 'found', found: source.found });
         return;

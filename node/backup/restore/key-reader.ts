@@ -2,39 +2,39 @@
  * Reads keys from a backup by sending requests to a child process (`key-reader-child.ts`). The child sends
  * exactly one response per request, so it is never more than one batch ahead of the caller.
  */
-import type { SelectedBackupInfo, KeyReaderTask } from '../../../backup/read/key-source.js';
-import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
-import { startChild } from '../supervisor.js';
+import type { SelectedBackupInfo, BackupKeyReadRequest } from '../../../backup/read/key-source.js';
+import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
+import { forkChildProcess } from '../supervisor.js';
 
-export type KeyReaderRequest = { type: 'begin'; task: KeyReaderTask } | { type: 'next' };
+export type BackupKeyReaderRequest = { type: 'begin'; task: BackupKeyReadRequest } | { type: 'next' };
 
-export type KeyReaderResponse =
+export type BackupKeyReaderResponse =
   | { type: 'found'; found: SelectedBackupInfo }
-  | { type: 'part'; batch: KeyBatch }
+  | { type: 'part'; batch: RestoredRowBatch }
   | { type: 'over' }
   /** Reading the backup failed. If `isTransient` is true, a retry may succeed. */
   | { type: 'failed'; reason: string; isTransient?: boolean };
 
-export class KeyReader {
-  private readonly child = startChild(
+export class BackupKeyReader {
+  private readonly child = forkChildProcess(
     'key-reader',
-    (message) => this.onResponse(message as KeyReaderResponse),
+    (message) => this.onResponse(message as BackupKeyReaderResponse),
     (reason) => this.onExit(reason),
   );
-  private onResponse: (response: KeyReaderResponse) => void = () => undefined;
+  private onResponse: (response: BackupKeyReaderResponse) => void = () => undefined;
   /**
    * Failure response that is returned for every request once the child process has exited. Null while it is
    * running.
    */
-  private exitResponse: KeyReaderResponse | null = null;
-  private prefetched: Promise<KeyReaderResponse> | null = null;
+  private exitResponse: BackupKeyReaderResponse | null = null;
+  private prefetched: Promise<BackupKeyReaderResponse> | null = null;
 
   /**
    * Selects and opens the backup. The child creates a temporary directory in `task.workDirectory`.
    *
    * @throws KeyReaderError if the backup cannot be read.
    */
-  async begin(task: KeyReaderTask): Promise<SelectedBackupInfo> {
+  async begin(task: BackupKeyReadRequest): Promise<SelectedBackupInfo> {
     const response = await this.request({ type: 'begin', task });
     if (response.type !== 'found') throw toReaderError(response);
     return response.found;
@@ -45,7 +45,7 @@ export class KeyReader {
    *
    * @throws KeyReaderError if the backup cannot be read.
    */
-  async next(): Promise<KeyBatch | null> {
+  async next(): Promise<RestoredRowBatch | null> {
     const response = await (this.prefetched ?? this.request({ type: 'next' }));
     if (response.type === 'over') return null;
     if (response.type !== 'part') throw toReaderError(response);
@@ -60,7 +60,7 @@ export class KeyReader {
     this.onExit('stopped by the worker');
   }
 
-  private request(message: KeyReaderRequest): Promise<KeyReaderResponse> {
+  private request(message: BackupKeyReaderRequest): Promise<BackupKeyReaderResponse> {
     if (this.exitResponse !== null) return Promise.resolve(this.exitResponse);
     return new Promise((resolve) => {
       this.onResponse = resolve;
@@ -75,7 +75,7 @@ export class KeyReader {
   }
 }
 
-function toReaderError(response: KeyReaderResponse): KeyReaderError {
+function toReaderError(response: BackupKeyReaderResponse): KeyReaderError {
   return response.type === 'failed'
     ? new KeyReaderError(response.reason, response.isTransient === true)
     : new KeyReaderError(`Unexpected response from the backup reader process: ${response.type}.`, false);

@@ -3,9 +3,9 @@
  * backup, and this worker writes them like client writes. A restore stops when its controller disconnects,
  * and the next controller resumes from the reported progress.
  */
-import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import {
-  maxSampleKeys,
+  maxReportedSampleKeys,
   emptyKeyRestoreCounts,
   type KeyRestoreCommand,
   type KeyRestoreReport,
@@ -14,19 +14,19 @@ import {
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { KeyReader } from './key-reader.js';
+import { BackupKeyReader } from './key-reader.js';
 import {
   KeyReaderError,
   restoreKeys,
-  type KeyBatch,
+  type RestoredRowBatch,
   type RestoredRow,
 } from '../../../backup/restore-keys.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { parseImportRow, describeRowError, type ImportRow } from '../../service/import/import-row.js';
-import { RowWriter } from '../../service/import/row-writer.js';
+import { ImportRowWriter } from '../../service/import/row-writer.js';
 import type { KeyRestoreHandler, KvBackend } from '../../ports.js';
 
-export type KeyBatchReader = Pick<KeyReader, 'begin' | 'next' | 'end'>;
+export type KeyBatchReader = Pick<BackupKeyReader, 'begin' | 'next' | 'end'>;
 
 export interface KeyRestoreSupervisorOptions {
   store: () => KvBackend;
@@ -62,7 +62,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
       const reason = 'This worker is already running the maximum number of key restores.';
       return this.options.report(controller, { ...report, state: 'waiting', reason });
     }
-    const reader = this.options.startReader?.() ?? new KeyReader();
+    const reader = this.options.startReader?.() ?? new BackupKeyReader();
     const entry: SessionEntry = { controller, reader, report, isActive: true };
     this.sessions.set(command.run, entry);
     this.timer ??= setInterval(() => this.reportAll(), reportIntervalMs);
@@ -83,7 +83,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
     entry.report = { ...entry.report, id, instantMs, partitions };
     await restoreKeys(readBatches(entry), {
       async write(rows) {
-        const writer = new RowWriter({
+        const writer = new ImportRowWriter({
           store: store(),
           clock: new SystemClock(),
           limits,
@@ -99,7 +99,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
       },
       onProgress({ counts, samples }, done) {
         const encode = (keys: readonly string[]) =>
-          keys.slice(0, maxSampleKeys).map((key) => Buffer.from(key));
+          keys.slice(0, maxReportedSampleKeys).map((key) => Buffer.from(key));
         const changed = encode([...samples.created, ...samples.replaced]);
         entry.report = { ...entry.report, done, counts, changed, kept: encode(samples.kept) };
       },
@@ -136,7 +136,7 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
 }
 
 /** Yields the batches of a restore until the backup is exhausted or the restore is stopped. */
-async function* readBatches(entry: SessionEntry): AsyncGenerator<KeyBatch> {
+async function* readBatches(entry: SessionEntry): AsyncGenerator<RestoredRowBatch> {
   while (entry.isActive) {
     const batch = await entry.reader.next();
     if (batch === null) return;
@@ -170,5 +170,5 @@ function toFailureReport(error: unknown): Pick<KeyRestoreReport, 'state' | 'reas
     (error instanceof KeyReaderError && error.isTransient) ||
     (error instanceof KvorumError && error.code === 'import-interrupted');
   const text = error instanceof KvorumError ? error.detail : (error as Error).message;
-  return { state: isTransient ? 'waiting' : 'failed', reason: sanitizeReason(text) };
+  return { state: isTransient ? 'waiting' : 'failed', reason: sanitizeFailureReason(text) };
 }

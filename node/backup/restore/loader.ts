@@ -7,8 +7,8 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { formatRecoveryPoint } from '../../../core/backup/recovery-window.js';
 import { parseRestoreSpec, type RestoreSpec } from '../../../core/backup/restore-spec.js';
-import { missingPartitions, missingPartitionsWarning, type Manifest } from '../../../core/backup/manifest.js';
-import type { FoundBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
+import { partitionsMissingFromBackup, missingPartitionsWarning, type Manifest } from '../../../core/backup/manifest.js';
+import type { RestoreSourceBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { randomId } from '../../../platform/random.js';
 import { BackupCatalog, BackupSelectionError } from '../../../backup/read/backup-catalog.js';
@@ -20,7 +20,7 @@ import { describeError } from '../../storage/storage-error.js';
 import { buildLocalStore, type RestoredPartition } from './build-local-store.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
 
-export interface LoaderTask {
+export interface RestoreLoaderTask {
   /** A `RestoreSpec` as JSON. */
   specJson: string;
   /**
@@ -34,18 +34,18 @@ export interface LoaderTask {
 }
 
 /** A progress or result message from the loader to the worker. */
-export type LoaderReport =
-  | { type: 'found'; found: FoundBackup }
+export type RestoreLoaderReport =
+  | { type: 'found'; found: RestoreSourceBackup }
   | { type: 'loaded'; count: number }
   | { type: 'whole'; storeId: string }
   /** Loading the backup failed. If `isPermanent` is true, retrying the same request cannot succeed. */
   | { type: 'failed'; reason: string; isPermanent: boolean };
 
-type Send = (report: LoaderReport) => void;
+type Send = (report: RestoreLoaderReport) => void;
 
 /** Returns the message handler of the `loader` child process. The worker terminates it after the result. */
 export function createMessageHandler(send: Send) {
-  return async (task: LoaderTask): Promise<void> => {
+  return async (task: RestoreLoaderTask): Promise<void> => {
     try {
       send(await run(task, send));
     } catch (error) {
@@ -58,7 +58,7 @@ export function createMessageHandler(send: Send) {
  * Selects a backup or loads it, depending on the task, and returns the result. `send` receives progress
  * reports.
  */
-async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
+async function run(task: RestoreLoaderTask, send: Send): Promise<RestoreLoaderReport> {
   const spec = parseRestoreSpec(task.specJson);
   if (spec === null) throw new BackupSelectionError('The restore request is malformed.', false);
   const target = await openTarget(spec.target);
@@ -73,7 +73,7 @@ async function run(task: LoaderTask, send: Send): Promise<LoaderReport> {
 }
 
 /** Builds the local store and returns its ID. */
-async function load(target: BackupTarget, command: RestoreCommand, task: LoaderTask, send: Send) {
+async function load(target: BackupTarget, command: RestoreCommand, task: RestoreLoaderTask, send: Send) {
   const { specJson, dataDir, clusterId, limits } = task;
   const staging = new RestoreStagingDirectory(dataDir);
   const files = path.join(staging.directory, 'files');
@@ -108,7 +108,7 @@ async function load(target: BackupTarget, command: RestoreCommand, task: LoaderT
  */
 async function readPartition(source: PointInTimeReader, partition: number): Promise<RestoredPartition> {
   const { manifest } = source;
-  if (manifest.outcome === 'good' || !missingPartitions(manifest).includes(partition))
+  if (manifest.outcome === 'good' || !partitionsMissingFromBackup(manifest).includes(partition))
     return source.partition(partition);
   const noRows = () => [];
   return { partition, seq: 0, logTime: 0, rows: noRows, idempotencyRecords: noRows, close: () => undefined };
@@ -118,7 +118,7 @@ async function readPartition(source: PointInTimeReader, partition: number): Prom
  * Selects the backup and point in time to restore. The data files are not verified here, but later while they
  * are loaded.
  */
-async function selectRecoveryPoint(target: BackupTarget, spec: RestoreSpec): Promise<FoundBackup> {
+async function selectRecoveryPoint(target: BackupTarget, spec: RestoreSpec): Promise<RestoreSourceBackup> {
   const catalog = await BackupCatalog.open(target);
   const point = await catalog.selectIntact(spec, (point) => catalog.checkKeys(point));
   const warning = catalog.newerPartialWarning(spec, point);
@@ -142,7 +142,7 @@ function toFoundBackup(
   directory: string,
   { partitionCount, endedAtMs }: Manifest,
   { instantMs, highestEpoch }: { instantMs: number; highestEpoch: number },
-): FoundBackup {
+): RestoreSourceBackup {
   const writtenMs = Math.max(endedAtMs, instantMs);
   return { folder: directory, partitionCount, highestEpoch, endedAtMs: writtenMs, instantMs };
 }

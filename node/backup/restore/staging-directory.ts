@@ -15,7 +15,7 @@ import { writeFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rename
 import path from 'node:path';
 import {
   isSameRestoreCommand,
-  type FoundBackup,
+  type RestoreSourceBackup,
   type RestoreCommand,
 } from '../../../core/backup/restore-message.js';
 import { syncPath } from '../../../platform/file-sync.js';
@@ -25,7 +25,7 @@ export interface StartedRestore {
   /** A `RestoreSpec` as JSON. */
   wanted: string;
   order: RestoreCommand;
-  found: FoundBackup;
+  found: RestoreSourceBackup;
 }
 
 const databases = ['table.db', 'log.db'] as const;
@@ -99,7 +99,7 @@ export class RestoreStagingDirectory {
    * quarantines the empty ones that were there. If this is interrupted, the next startup completes it.
    *
    * @returns Whether a restored local store had been marked.
-   * @throws `DataDirectoryLockedError` or `ForeignStoreError` if the data directory is in use or belongs to
+   * @throws `DataDirectoryLockedError` or `StoreIdentityMismatchError` if the data directory is in use or belongs to
    *   another worker.
    */
   installMarked(clusterId: string, worker: string): boolean {

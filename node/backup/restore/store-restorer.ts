@@ -3,9 +3,9 @@
  * its progress. Once the ring configuration assigns replicas to the restored store, restarts the worker to
  * use it.
  */
-import { sanitizeReason } from '../../../core/backup/backup-message.js';
+import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import {
-  isPermanentFailure,
+  isPermanentRestoreFailure,
   isSameRestoreCommand,
   formatPermanentFailure,
   type RestoreCommand,
@@ -13,10 +13,10 @@ import {
 } from '../../../core/backup/restore-message.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
 import { hostsAnyReplica, type RingRecord } from '../../../core/ring/ring-record.js';
-import type { Clock, Restorer } from '../../ports.js';
-import type { LoaderTask, LoaderReport } from './loader.js';
+import type { Clock, BackupRestorer } from '../../ports.js';
+import type { RestoreLoaderTask, RestoreLoaderReport } from './loader.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
-import { startChild, type BackupChild } from '../supervisor.js';
+import { forkChildProcess, type BackupChildProcess } from '../supervisor.js';
 
 export interface RestorerOptions {
   worker: string;
@@ -32,10 +32,10 @@ const initialState: RestoreState = { failed: '', found: null, made: null };
 /** Delay before a failed restore is retried, in milliseconds. */
 const retryDelayMs = 3_000;
 
-export class LocalStoreRestorer implements Restorer {
+export class LocalStoreRestorer implements BackupRestorer {
   private readonly staging: RestoreStagingDirectory;
   private state: RestoreState = initialState;
-  private child: BackupChild<LoaderTask> | null = null;
+  private child: BackupChildProcess<RestoreLoaderTask> | null = null;
   /** The task that was last sent to the child process that loads the backup, as JSON. */
   private task = '';
   private specJson = '';
@@ -58,7 +58,7 @@ export class LocalStoreRestorer implements Restorer {
     if (this.specJson !== specJson) this.state = initialState;
     this.specJson = specJson;
     // A permanent failure is not retried until the request changes or the worker restarts.
-    if (isPermanentFailure(this.state.failed)) return this.state;
+    if (isPermanentRestoreFailure(this.state.failed)) return this.state;
     // An older command comes from a controller that has not seen the newer one. This response informs it.
     const isOlder = command !== null && command.epoch < (this.state.made?.epoch ?? 0);
     if (!isOlder && !this.isDone(command)) this.start(specJson, command);
@@ -76,17 +76,17 @@ export class LocalStoreRestorer implements Restorer {
     const { dataDir, clusterId, limits, clock } = this.options;
     const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
     const idempotencyLimits = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
-    const loaderTask: LoaderTask = { specJson, command, dataDir, clusterId, limits: idempotencyLimits };
+    const loaderTask: RestoreLoaderTask = { specJson, command, dataDir, clusterId, limits: idempotencyLimits };
     const task = JSON.stringify(loaderTask);
     if (this.task === task && (this.child !== null || clock.now() < this.retryAt)) return;
     this.child?.end();
     this.task = task;
     const made = command === null ? null : { ...command, loaded: 0, storeId: '' };
     this.state = { ...this.state, failed: '', made };
-    this.child = startChild(
+    this.child = forkChildProcess(
       'loader',
       (message) => {
-        const report = message as LoaderReport;
+        const report = message as RestoreLoaderReport;
         this.onReport(report);
         if (report.type === 'failed' || report.type === (command === null ? 'found' : 'whole')) this.close();
       },
@@ -98,7 +98,7 @@ export class LocalStoreRestorer implements Restorer {
     this.child.send(loaderTask);
   }
 
-  private onReport(report: LoaderReport): void {
+  private onReport(report: RestoreLoaderReport): void {
     const { made } = this.state;
     if (report.type === 'found') this.state = { ...this.state, found: report.found };
     else if (report.type === 'failed')
@@ -110,7 +110,7 @@ export class LocalStoreRestorer implements Restorer {
   }
 
   private fail(reason: string): void {
-    this.state = { ...this.state, failed: sanitizeReason(reason) };
+    this.state = { ...this.state, failed: sanitizeFailureReason(reason) };
     this.retryAt = this.options.clock.now() + retryDelayMs;
   }
 

@@ -5,19 +5,19 @@
  * again.
  */
 import {
-  sanitizeReason,
+  sanitizeFailureReason,
   type BackupCommand,
   type BackupCommandOf,
   type BackupReport,
 } from '../../../core/backup/backup-message.js';
-import { epochAt } from '../../../core/replication/state/partition-log.js';
+import { epochAtLogPosition } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { CommittedFeed, type CommittedEntrySource } from '../committed-feed.js';
-import type { BackupChild } from '../supervisor.js';
+import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-feed.js';
+import type { BackupChildProcess } from '../supervisor.js';
 
 /** The worker's replicas, as needed by a backup session. */
-export interface BackupReplicas extends CommittedEntrySource {
+export interface BackupReplicaSource extends CommittedEntrySource {
   foundCorruption(partition: number | null): void;
 }
 
@@ -30,7 +30,7 @@ export class BackupSession {
    */
   private readonly readIds = new Map<number, number>();
   private readId = 0;
-  private readonly committedFeed: CommittedFeed;
+  private readonly committedFeed: CommittedEntryFeed;
   private pendingFinish: BackupCommandOf<'finish'> | null = null;
   /**
    * Type of the report that the child process still owes for a `publish`, `survey` or `prune` command, or
@@ -41,11 +41,11 @@ export class BackupSession {
 
   constructor(
     private readonly run: string,
-    private readonly replicas: BackupReplicas,
-    private readonly child: BackupChild<BackupWriterCommand>,
+    private readonly replicas: BackupReplicaSource,
+    private readonly child: BackupChildProcess<BackupWriterCommand>,
     private readonly report: (report: BackupReport) => void,
   ) {
-    this.committedFeed = new CommittedFeed({
+    this.committedFeed = new CommittedEntryFeed({
       replicas,
       send: (packed) => child.send({ type: 'entries', packed }),
       onGap: (partition) => {
@@ -145,7 +145,7 @@ export class BackupSession {
       this.unassign(partition);
       this.child.send({ type: 'drop', partition });
     }
-    this.report({ type: 'lost', run: this.run, partitions, reason: sanitizeReason(reason) });
+    this.report({ type: 'lost', run: this.run, partitions, reason: sanitizeFailureReason(reason) });
   }
 
   /** Sends newly committed entries to the child. Call it periodically. */
@@ -177,7 +177,7 @@ export class BackupSession {
       const sentSeq = this.committedFeed.readSeq(partition) ?? 0;
       const log = logs.get(partition);
       if (sentSeq < seq || log === undefined) return;
-      items.push({ partition, epoch: seq === 0 ? 0 : epochAt(log.epochStarts, seq), seq });
+      items.push({ partition, epoch: seq === 0 ? 0 : epochAtLogPosition(log.epochStarts, seq), seq });
     }
     this.pendingFinish = null;
     this.committedFeed.send();
@@ -189,7 +189,7 @@ export class BackupSession {
     if (this.isEnded) return;
     const partitions = [...this.assigned];
     this.end();
-    const text = sanitizeReason(`the backup writer process exited: ${reason}`);
+    const text = sanitizeFailureReason(`the backup writer process exited: ${reason}`);
     const { run, owedReport } = this;
     if (partitions.length > 0) this.report({ type: 'lost', run, partitions, reason: text });
     if (owedReport === 'published') this.report({ type: 'published', run, reason: text });

@@ -4,18 +4,18 @@
  */
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import { BackupSession, type BackupReplicas } from './backup-session.js';
+import { BackupSession, type BackupReplicaSource } from './backup-session.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { createChildProcessStarter, type BackupChild, type StartChild } from '../supervisor.js';
+import { createChildProcessStarter, type BackupChildProcess, type ChildProcessStarter } from '../supervisor.js';
 
 export interface BackupSupervisorOptions {
   worker: string;
   tablePath: string;
-  replicas: () => BackupReplicas;
+  replicas: () => BackupReplicaSource;
   report: (controller: string, report: BackupReport) => void;
   logger: Logger;
   /** Starts the backup writer. Defaults to spawning a child process. */
-  startChild?: StartChild<BackupWriterCommand, BackupWriterReport>;
+  startChild?: ChildProcessStarter<BackupWriterCommand, BackupWriterReport>;
 }
 
 interface SessionEntry {
@@ -85,7 +85,7 @@ export class BackupSupervisor {
   private createSession(
     controller: string,
     run: string,
-    child: BackupChild<BackupWriterCommand>,
+    child: BackupChildProcess<BackupWriterCommand>,
   ): BackupSession {
     const { replicas, report } = this.options;
     return new BackupSession(run, replicas(), child, (message) => report(controller, message));

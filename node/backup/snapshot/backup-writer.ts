@@ -4,18 +4,18 @@
  * is filled in memory at a time.
  */
 import path from 'node:path';
-import { sanitizeReason, type BackupReport } from '../../../core/backup/backup-message.js';
+import { sanitizeFailureReason, type BackupReport } from '../../../core/backup/backup-message.js';
 import type { BackupFile } from '../../../core/backup/manifest.js';
-import { backupDirectory, partitionFileName, tailFileName } from '../../../core/backup/target-layout.js';
+import { backupDirectory, partitionFileName, logTailFileName } from '../../../core/backup/target-layout.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { targetFileBytes, type CompressedBackupFile } from '../data-file-builder.js';
+import { dataFileSizeTargetBytes, type CompressedBackupFile } from '../data-file-builder.js';
 import { writeDataFile } from '../../../backup/format/data-files.js';
 import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
-import { TailFile } from '../log-tail-file.js';
+import { LogTailFileBuilder } from '../log-tail-file.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
@@ -33,7 +33,7 @@ export interface BackupWriterOptions {
   attempt: string;
   /**
    * Size at which a backup file is closed and the next one is started, in bytes. Defaults to
-   * `targetFileBytes`.
+   * `dataFileSizeTargetBytes`.
    */
   fileBytes?: number;
   send: (message: BackupWriterReport) => void;
@@ -78,7 +78,7 @@ export class BackupWriter {
   private readonly reads = new Map<number, PartitionRead>();
   private isWorking = false;
   private readonly fileBytes: number;
-  private tail: TailFile;
+  private tail: LogTailFileBuilder;
   private readonly tailFiles: BackupFile[] = [];
   private tailCount = 0;
   /**
@@ -91,9 +91,9 @@ export class BackupWriter {
   private readonly dumper: PartitionDumper;
 
   constructor(private readonly options: BackupWriterOptions) {
-    this.fileBytes = options.fileBytes ?? targetFileBytes;
+    this.fileBytes = options.fileBytes ?? dataFileSizeTargetBytes;
     this.dumper = new PartitionDumper(options.tablePath, this.fileBytes);
-    this.tail = new TailFile(this.fileBytes);
+    this.tail = new LogTailFileBuilder(this.fileBytes);
   }
 
   handle(message: Exclude<BackupWriterCommand, { type: 'begin' | 'survey' }>): void {
@@ -162,7 +162,7 @@ export class BackupWriter {
       }
       if (isCurrent()) this.report({ type: 'archived', run, partition, files }, readId);
     } catch (error) {
-      const reason = sanitizeReason((error as Error).message);
+      const reason = sanitizeFailureReason((error as Error).message);
       if (error instanceof CorruptPartitionError) this.options.send({ type: 'damaged', partition, reason });
       if (!isCurrent()) return;
       this.reads.delete(partition);
@@ -226,16 +226,16 @@ export class BackupWriter {
   private async flushTail(): Promise<void> {
     const { tail } = this;
     if (tail.isEmpty) return;
-    this.tail = new TailFile(this.fileBytes);
+    this.tail = new LogTailFileBuilder(this.fileBytes);
     // Allow only one upload at a time, to limit memory use.
     await this.upload;
     this.upload = this.storeTail(tail).catch((error: unknown) => this.failAll((error as Error).message));
   }
 
-  private async storeTail(tail: TailFile): Promise<void> {
+  private async storeTail(tail: LogTailFileBuilder): Promise<void> {
     const { worker, attempt } = this.options;
     this.tailCount += 1;
-    const name = tailFileName(worker, this.tailCount, attempt);
+    const name = logTailFileName(worker, this.tailCount, attempt);
     this.tailFiles.push(await this.store(name, await tail.seal()));
   }
 
@@ -253,12 +253,12 @@ export class BackupWriter {
   private failAll(reason: string): void {
     const partitions = [...this.reads.keys()];
     for (const partition of partitions) this.drop(partition);
-    this.reportLost(partitions, sanitizeReason(reason));
+    this.reportLost(partitions, sanitizeFailureReason(reason));
   }
 
   private async publish(manifest: Uint8Array): Promise<void> {
     const { location, target } = this.options;
     const reason = await publishManifest(target, backupDirectory(location.directory, location.id), manifest);
-    this.report({ type: 'published', run: location.run, reason: sanitizeReason(reason) });
+    this.report({ type: 'published', run: location.run, reason: sanitizeFailureReason(reason) });
   }
 }

@@ -14,7 +14,7 @@ import { StorageError, toStorageError } from '../../storage/storage-error.js';
 import { parseIdempotencyBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
 import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
-import { hasValidChecksum, BulkRowReader, rowSliceBytes } from '../../../backup/format/bulk-row-reader.js';
+import { hasValidRowChecksum, BulkRowReader, rowReadBatchBytes } from '../../../backup/format/bulk-row-reader.js';
 
 /** A row of this replica does not match its checksum, so the partition must be read from another replica. */
 export class CorruptPartitionError extends Error {
@@ -132,12 +132,12 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
     for (const length of lengths.iterate(slot, after)) {
       file.countRow(length);
       bytes += length;
-      isExhausted = bytes < rowSliceBytes && !file.isFull;
+      isExhausted = bytes < rowReadBatchBytes && !file.isFull;
       if (!isExhausted) break;
     }
     copy.run(slot, after, file.rows - before);
     for (const row of copied.slice(before, file.rows))
-      if (!hasValidChecksum(partition, row))
+      if (!hasValidRowChecksum(partition, row))
         throw new CorruptPartitionError(`a row of partition ${partition} is corrupt`);
     return isExhausted ? null : (lastKey.get(file.rows) ?? null);
   };

@@ -5,7 +5,7 @@ import { thresholds } from '../../../core/thresholds.js';
  * Weight of a read against a batch's concurrency limit, where a write counts as 1. Reads weigh more because
  * they return a value of unknown size.
  */
-export const readWeight = 8;
+export const readConcurrencyWeight = 8;
 
 export interface BatchItemExecutor<Item> {
   keyOf(item: Item): string;

@@ -40,7 +40,7 @@ export interface CoordinatorOptions {
  * Request statistics of the coordinator. `inFlight` is the current number; the others are totals since
  * startup.
  */
-export class CoordinatorCounts {
+export class CoordinatorRequestStats {
   inFlight = 0;
   forwarded = 0;
   /** Forwarded requests whose connection closed before the response arrived. */

@@ -22,42 +22,42 @@ import type {
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { PartitionRecord, WorkerId } from '../../../core/ring/ring-record.js';
-import { CoordinatorCounts, type CoordinatorOptions } from './coordinator-options.js';
+import { CoordinatorRequestStats, type CoordinatorOptions } from './coordinator-options.js';
 import {
   outcomeAfterAmbiguousWrite,
-  allowsAnyVoter,
+  canReadFromAnyVoter,
   createReadRequest,
   createWriteRequest,
   InFlightRequests,
   isRetryable,
   timedOutReadOutcome,
-  writeValueBytes,
+  requestValueSizeBytes,
   timedOutWriteOutcome,
   type ReadRequest,
   type Request,
   type WriteRequest,
 } from './request.js';
 import { replyToOutcome, toReadOutcome } from './forward-message.js';
-import { InboundForwards } from './inbound-forwards.js';
-import { OutboundForwards } from './outbound-forwards.js';
+import { ForwardedRequestHandler } from './inbound-forwards.js';
+import { RequestForwarder } from './outbound-forwards.js';
 import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
 import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
 import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 
 const defaultMaxRequests = 8_192;
 const defaultMaxRequestBytes = 32 * 1024 * 1024;
 
 /** Routes and retries single-key reads and writes. */
 export class Coordinator {
-  readonly counts = new CoordinatorCounts();
+  readonly counts = new CoordinatorRequestStats();
   private readonly requests = new InFlightRequests();
   private readonly retryQueue: RetryQueue;
-  private readonly outbound: OutboundForwards;
+  private readonly outbound: RequestForwarder;
   /** Serves the requests that other workers forward to this worker. */
-  private readonly inbound: InboundForwards;
+  private readonly inbound: ForwardedRequestHandler;
   private readonly largeWrites: LargeWriteLimiter;
   private readonly stallDetector: StallDetector;
   private readonly maxRequests: number;
@@ -68,9 +68,9 @@ export class Coordinator {
     this.maxRequestBytes = options.maxRequestBytes ?? defaultMaxRequestBytes;
     this.stallDetector = new StallDetector(options.limits, options.clock.now());
     this.retryQueue = new RetryQueue(options);
-    this.outbound = new OutboundForwards(options);
+    this.outbound = new RequestForwarder(options);
     this.largeWrites = new LargeWriteLimiter(options);
-    this.inbound = new InboundForwards({
+    this.inbound = new ForwardedRequestHandler({
       ...options,
       bulkBytesTo: options.bulkBytesTo ?? (() => 0),
       maxRequests: this.maxRequests,
@@ -150,7 +150,7 @@ export class Coordinator {
     }
     for (const request of this.outbound.reads()) {
       const isMoved = ring.partitions[request.partition]?.epoch !== request.epochTried;
-      if (isMoved && !allowsAnyVoter(request)) this.resendRead(request);
+      if (isMoved && !canReadFromAnyVoter(request)) this.resendRead(request);
     }
   }
 
@@ -176,11 +176,11 @@ export class Coordinator {
   }
 
   private begin(request: Request): void {
-    const bytes = writeValueBytes(request);
+    const bytes = requestValueSizeBytes(request);
     const bytesMax = inFlightByteLimit(bytes, this.maxRequestBytes);
     if (this.requests.size >= this.maxRequests || this.requests.bytes + bytes > bytesMax) {
       this.counts.overloaded += 1;
-      return request.done(notApplied('overloaded', 'this worker has too many requests in flight'));
+      return request.done(notAppliedOutcome('overloaded', 'this worker has too many requests in flight'));
     }
     this.requests.add(request);
     this.counts.inFlight = this.requests.size;
@@ -197,7 +197,7 @@ export class Coordinator {
     const record = ring.partitions[partition];
     if (record === undefined)
       return this.retryQueue.pause(request, 'unavailable', `partition ${partition} is not in the ring`);
-    const route = allowsAnyVoter(request)
+    const route = canReadFromAnyVoter(request)
       ? routeToVoter(this.options, partition, record, request.attempts)
       : routeToPrimary(this.options, partition, record);
     request.attempts += 1;
@@ -209,7 +209,7 @@ export class Coordinator {
         const detail = `${route.peer} must be upgraded for this request`;
         return this.retryQueue.pause(request, 'unavailable', detail);
       }
-      if (writeValueBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
+      if (requestValueSizeBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
       else this.forwardWhenWritable(request, route.peer, record);
       return;
     }

@@ -6,10 +6,10 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 
 /** The routing fields of a forwarded request. */
-export interface ForwardHeader {
+export interface ForwardedRequestHeader {
   id: number;
   partition: number;
   /** The partition's replication epoch according to the sender's ring configuration. */
@@ -35,7 +35,7 @@ function wireText(text: string): string {
  *   the `tx` capability.
  */
 export function toForwardWriteMessage(
-  header: ForwardHeader,
+  header: ForwardedRequestHeader,
   operation: WriteOperation,
   headOnly = false,
 ): PeerMessageOf<'forwardWrite'> {
@@ -62,7 +62,7 @@ export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>):
 }
 
 export function toForwardReadMessage(
-  { id, partition, epoch, deadlineMs }: ForwardHeader,
+  { id, partition, epoch, deadlineMs }: ForwardedRequestHeader,
   { key, consistency, minVersion, headOnly }: ReadOperation,
 ): PeerMessageOf<'forwardRead'> {
   return { type: 'forwardRead', id, partition, epoch, key, consistency, minVersion, headOnly, deadlineMs };
@@ -150,7 +150,7 @@ export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: nu
     case 'found':
       if (version !== null)
         return { type: 'found', row: { version, contentType, value }, valueBytes, partition, staleMs };
-      return notApplied('unavailable', 'a replica returned a value without a version');
+      return notAppliedOutcome('unavailable', 'a replica returned a value without a version');
     case 'missing':
       return { type: 'missing', partition, staleMs };
     case 'notApplied':

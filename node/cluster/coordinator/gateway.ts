@@ -5,7 +5,7 @@
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { ReadOperation, WriteOperation } from '../../../core/protocol/model/operation.js';
-import type { Checksum } from '../../../core/protocol/wire/entry.js';
+import type { ChecksumFunction } from '../../../core/protocol/wire/entry.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
@@ -13,7 +13,7 @@ import type { KvBackend, Watch, WatchRequest, WatchSink } from '../../ports.js';
 import { ExpirySweeper } from '../expiry/expiry-sweeper.js';
 import { HistoryService } from '../history/history-service.js';
 import { EventLoopBudget } from '../event-loop-budget.js';
-import type { CoordinatorCounts, CoordinatorOptions } from './coordinator-options.js';
+import type { CoordinatorRequestStats, CoordinatorOptions } from './coordinator-options.js';
 import { Coordinator } from './coordinator.js';
 import { PeerRpc } from './peer-rpc.js';
 import { RangeScanService } from './ranges/range-scan.js';
@@ -24,7 +24,7 @@ import type { ReadCallback, WriteCallback } from '../../../core/replication/stat
 export interface GatewayOptions extends CoordinatorOptions {
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
-  checksum: Checksum;
+  checksum: ChecksumFunction;
 }
 
 export class Gateway implements KvBackend {
@@ -51,7 +51,7 @@ export class Gateway implements KvBackend {
     this.watches = new WatchHub({ ...shared, checksum, defer, server: this.changeServer });
   }
 
-  get counts(): CoordinatorCounts {
+  get counts(): CoordinatorRequestStats {
     return this.coordinator.counts;
   }
 

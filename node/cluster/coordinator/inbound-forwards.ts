@@ -12,7 +12,7 @@
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { keyBytesUpperBound, largeValueThresholdBytes } from '../../../core/limits.js';
-import type { NotApplied, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { maxRequestOverheadBytes } from '../../../core/protocol/model/transaction.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
@@ -24,7 +24,7 @@ import {
   toTransactionReply,
   toWriteReply,
 } from './forward-message.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**
@@ -42,7 +42,7 @@ const bulkBytesMax = 32 * 1024 * 1024;
  */
 const transactionBulkBytesMax = 2 * bulkBytesMax;
 
-export interface InboundForwardsOptions extends Pick<CoordinatorOptions, 'limits' | 'local' | 'send'> {
+export interface ForwardedRequestHandlerOptions extends Pick<CoordinatorOptions, 'limits' | 'local' | 'send'> {
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo: (peer: WorkerId) => number;
   /**
@@ -54,7 +54,7 @@ export interface InboundForwardsOptions extends Pick<CoordinatorOptions, 'limits
   largeWrites: LargeWriteLimiter;
 }
 
-export class InboundForwards {
+export class ForwardedRequestHandler {
   /**
    * For each peer, the highest request ID received on the current connection, used to detect duplicates.
    * There is one ID per start of the peer's process.
@@ -65,7 +65,7 @@ export class InboundForwards {
   private inFlight = 0;
   private bytesInFlight = 0;
 
-  constructor(private readonly options: InboundForwardsOptions) {}
+  constructor(private readonly options: ForwardedRequestHandlerOptions) {}
 
   /** Discards the state of a peer, whose request IDs may restart on its next connection. */
   peerDisconnected(peer: WorkerId): void {
@@ -88,7 +88,7 @@ export class InboundForwards {
     const overheadBytes = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
     const rejection =
       size > limits.maxValueBytes + overheadBytes
-        ? notApplied('unavailable', 'the value is too large')
+        ? notAppliedOutcome('unavailable', 'the value is too large')
         : this.validate(message, size);
     if (rejection !== null) return reply(rejection);
     this.inFlight += 1;
@@ -155,19 +155,19 @@ export class InboundForwards {
    * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
    * are validated too, because a key stored in the wrong partition could never be found.
    */
-  private validate(message: PeerMessageOf<'forwardWrite' | 'forwardRead'>, size: number): NotApplied | null {
+  private validate(message: PeerMessageOf<'forwardWrite' | 'forwardRead'>, size: number): NotAppliedOutcome | null {
     const { local, maxRequests, maxRequestBytes } = this.options;
     if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
-      return notApplied('overloaded', 'the primary has too many forwarded requests in flight');
+      return notAppliedOutcome('overloaded', 'the primary has too many forwarded requests in flight');
     const ring = local.ring();
-    if (ring === null) return notApplied('unavailable', 'the primary has not received a ring yet');
+    if (ring === null) return notAppliedOutcome('unavailable', 'the primary has not received a ring yet');
     const { key, partition } = message;
     if (key.length === 0 || key.length > keyBytesUpperBound)
-      return notApplied('unavailable', 'the key is malformed');
+      return notAppliedOutcome('unavailable', 'the key is malformed');
     if (partitionOf(key, ring.partitionCount) !== partition)
-      return notApplied('unavailable', 'the key belongs to another partition');
+      return notAppliedOutcome('unavailable', 'the key belongs to another partition');
     return null;
   }
 }
 
-const sendQueueFull = notApplied('overloaded', 'the send queue of the primary is full');
+const sendQueueFull = notAppliedOutcome('overloaded', 'the send queue of the primary is full');

@@ -5,10 +5,10 @@
  */
 import { largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { WriteWindow } from '../../../core/replication/primary/write-window.js';
+import { WriteCongestionWindow } from '../../../core/replication/primary/write-window.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { WriteCallback } from '../../../core/replication/state/effect.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 
 /**
  * Target commit latency of large writes, as a fraction of the request timeout. When commits are slower, fewer
@@ -56,7 +56,7 @@ export function inFlightByteLimit(valueBytes: number, bytesMax: number): number 
 }
 
 export class LargeWriteLimiter {
-  private readonly window: WriteWindow;
+  private readonly window: WriteCongestionWindow;
   private waiting: LargeWrite[] = [];
   private isAdmitting = false;
   /**
@@ -69,7 +69,7 @@ export class LargeWriteLimiter {
   private latestCommit = { startedAt: -Infinity, committedAt: -Infinity };
 
   constructor(private readonly options: { limits: Limits; clock: Clock; local: LocalReplicas }) {
-    this.window = new WriteWindow(options.limits.requestDeadlineMs * targetShare);
+    this.window = new WriteCongestionWindow(options.limits.requestDeadlineMs * targetShare);
   }
 
   /**
@@ -172,7 +172,7 @@ export class LargeWriteLimiter {
   }
 }
 
-const overloaded: WriteOutcome = notApplied(
+const overloaded: WriteOutcome = notAppliedOutcome(
   'overloaded',
   'large values are arriving faster than the disks can store them',
 );

@@ -10,7 +10,7 @@ import type { ReadRequest, Request } from './request.js';
  */
 const resendAfterMs = 1_000;
 
-export class OutboundForwards {
+export class RequestForwarder {
   /**
    * Forwarded requests that await a response, keyed by request ID minus `firstId`. The full IDs are too large
    * to be fast map keys.

@@ -113,7 +113,7 @@ export function createReadRequest(
   };
 }
 
-export function writeValueBytes(request: Request): number {
+export function requestValueSizeBytes(request: Request): number {
   return request.kind === 'write' ? request.operation.value.length : 0;
 }
 
@@ -129,7 +129,7 @@ export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boole
 /**
  * Returns whether the request is a read that any voting replica may serve, as opposed to only the primary.
  */
-export function allowsAnyVoter(request: Request): boolean {
+export function canReadFromAnyVoter(request: Request): boolean {
   if (request.kind !== 'read') return false;
   return request.operation.consistency === 'eventual' || request.operation.minVersion !== null;
 }
@@ -185,7 +185,7 @@ export class InFlightRequests {
     else this.last.next = request;
     this.last = request;
     this.size += 1;
-    this.bytes += writeValueBytes(request);
+    this.bytes += requestValueSizeBytes(request);
   }
 
   /** Removes a request. Call this exactly once for each added request. */
@@ -198,6 +198,6 @@ export class InFlightRequests {
     request.previous = null;
     request.next = null;
     this.size -= 1;
-    this.bytes -= writeValueBytes(request);
+    this.bytes -= requestValueSizeBytes(request);
   }
 }

@@ -3,7 +3,7 @@
  * connected. It is separate from the coordinator so that it can be tested without the request queues.
  */
 import type { NotAppliedReason } from '../../../core/protocol/model/operation.js';
-import { commitQuorum, type PartitionRecord, type WorkerId } from '../../../core/ring/ring-record.js';
+import { commitQuorumSize, type PartitionRecord, type WorkerId } from '../../../core/ring/ring-record.js';
 
 export type Route =
   | { type: 'local' }
@@ -51,7 +51,7 @@ function reachableVoters(peers: KnownPeers, { voters }: PartitionRecord): Worker
 /** Explains why a partition cannot be reached: its primary is not connected, or too few of its voters are. */
 function noRoute(peers: KnownPeers, partition: number, record: PartitionRecord): Route {
   const voters = record.voters.length;
-  const needed = commitQuorum(voters);
+  const needed = commitQuorumSize(voters);
   const reachable = reachableVoters(peers, record).length;
   if (reachable >= needed) {
     const detail = `the primary of partition ${partition}, ${record.primary.id}, cannot be reached`;

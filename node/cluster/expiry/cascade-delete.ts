@@ -5,8 +5,8 @@
  * deletes the dependents in batches and retries the request, so a new primary can resume the cascade. In a
  * partition without dependent keys, the overhead per delete is one in-memory lookup.
  */
-import type { NotApplied, WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import type { RangeChunk, RangeRead, RangeRow } from '../../../core/protocol/messages/range-read.js';
+import type { NotAppliedOutcome, WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type { RangeChunk, PartitionRangeRead, RangeRow } from '../../../core/protocol/messages/range-read.js';
 import {
   allDependentRecordsRange,
   dependentsMarkerKey,
@@ -21,13 +21,13 @@ import {
   type TransactionOperation,
 } from '../../../core/protocol/model/transaction.js';
 import {
-  blockingOwners,
-  type BlockingOwner,
+  ownerKeysBlockingWrite,
+  type OwnerKeyWithDependents,
 } from '../../../core/replication/primary/dependent-key-operations.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { WriteCallback } from '../../../core/replication/state/effect.js';
-import type { RangeCallback } from '../../../core/replication/primary/range-reads.js';
+import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 
 /**
  * Receives the result of deleting one batch of dependent keys. After `done`, the blocked request can be
@@ -53,7 +53,7 @@ interface Cascade {
  */
 const timeoutMs = 5_000;
 const noBytes = new Uint8Array(0);
-export const unusedOperationFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
+export const blankTransactionOpFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
 export class CascadeDeleter {
@@ -85,7 +85,7 @@ export class CascadeDeleter {
     // An eventual read suffices: the primary has every entry committed before it started serving.
     const limit = thresholds.dependentKeysPerWrite;
     const read = { range: allDependentRecordsRange, consistency: 'eventual', limit } as const;
-    scanFirstRows(this.local, partition, epoch, read, (outcome) => {
+    scanRangeUpToLimit(this.local, partition, epoch, read, (outcome) => {
       const hasNone = outcome.type === 'found' && outcome.rows.length === 0;
       if (hasNone && this.dependentWrites === seen) this.withoutDependents.add(partition);
     });
@@ -102,7 +102,7 @@ export class CascadeDeleter {
   /** Submits a delete or transaction to the local primary, deleting dependent keys first if necessary. */
   write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void {
     this.attempt(partition, epoch, operation, (outcome) => {
-      if (blockingOwners(outcome) === null) return done(outcome);
+      if (ownerKeysBlockingWrite(outcome) === null) return done(outcome);
       const deadline = this.clock.now() + timeoutMs;
       this.advance({ partition, epoch, operation, done, deadline, mayHaveDeleted: false }, outcome);
     });
@@ -114,7 +114,7 @@ export class CascadeDeleter {
    */
   private advance(cascade: Cascade, outcome: WriteOutcome): void {
     const { partition, epoch, operation } = cascade;
-    const owners = blockingOwners(outcome);
+    const owners = ownerKeysBlockingWrite(outcome);
     if (owners === null || outcome.type !== 'notApplied') return finish(cascade, outcome);
     const { type, reason, detail } = outcome;
     if (this.clock.now() >= cascade.deadline) return finish(cascade, { type, reason, detail });
@@ -193,15 +193,15 @@ export class CascadeDeleter {
   /** Builds the transaction that deletes the next batch of the dependents of `owners`. */
   private readBatch(
     { partition, epoch }: Cascade,
-    owners: readonly BlockingOwner[],
-    done: (batch: Transaction | NotApplied) => void,
+    owners: readonly OwnerKeyWithDependents[],
+    done: (batch: Transaction | NotAppliedOutcome) => void,
   ): void {
     const batch: Transaction = { conditions: [], operations: [], reads: [] };
-    const gather = ([owner, ...others]: readonly BlockingOwner[]): void => {
+    const gather = ([owner, ...others]: readonly OwnerKeyWithDependents[]): void => {
       const capacity = thresholds.dependentKeysPerWrite - batch.operations.length;
       if (owner === undefined || capacity <= 0) return done(batch);
       const read = { range: dependentRecordRange(owner.key), consistency, limit: capacity + 1 };
-      scanFirstRows(this.local, partition, epoch, read, (outcome) => {
+      scanRangeUpToLimit(this.local, partition, epoch, read, (outcome) => {
         if (outcome.type === 'notApplied') return done(outcome);
         addDependentDeletes(batch, owner, outcome);
         gather(others);
@@ -259,35 +259,35 @@ function addsDependents(operation: WriteOperation): boolean {
  * deleted together with it. Added conditions make the transaction fail if `owner` has changed or has gained
  * dependent keys in the meantime. The caller then retries.
  */
-function addDependentDeletes(batch: Transaction, owner: BlockingOwner, { rows, next }: RangeChunk): void {
+function addDependentDeletes(batch: Transaction, owner: OwnerKeyWithDependents, { rows, next }: RangeChunk): void {
   const { conditions, operations } = batch;
   const { key, version, dueAt } = owner;
   const [marker, ...dependents] = rows;
   if (marker === undefined) return;
   if (version !== null) conditions.push({ key, version, exists: true });
-  if (dueAt !== null) operations.push({ ...unusedOperationFields, type: 'close', key, by: dueAt });
+  if (dueAt !== null) operations.push({ ...blankTransactionOpFields, type: 'close', key, by: dueAt });
   for (const row of dependents)
     operations.push({
-      ...unusedOperationFields,
+      ...blankTransactionOpFields,
       type: 'endTied',
       key: parseDependentKey(row.key, key),
       value: key,
     });
   if (next !== null) return;
   conditions.push({ key: dependentsMarkerKey(key), version: marker.version, exists: true });
-  operations.push({ ...unusedOperationFields, type: 'delete', key: dependentsMarkerKey(key) });
+  operations.push({ ...blankTransactionOpFields, type: 'delete', key: dependentsMarkerKey(key) });
 }
 
 /**
  * Lists the first keys of a range in a local partition, reading repeatedly until it has at least `read.limit`
  * rows or reaches the end. It may return up to twice the limit.
  */
-export function scanFirstRows(
+export function scanRangeUpToLimit(
   local: LocalReplicas,
   partition: number,
   epoch: number,
-  read: Pick<RangeRead, 'range' | 'consistency' | 'limit'>,
-  done: RangeCallback,
+  read: Pick<PartitionRangeRead, 'range' | 'consistency' | 'limit'>,
+  done: RangeReadCallback,
   before: readonly RangeRow[] = [],
 ): void {
   const keysOnly = { wanted: 'keys', isReverse: false, bytesMax: 1 } as const;
@@ -297,6 +297,6 @@ export function scanFirstRows(
     const rows = [...before, ...outcome.rows];
     if (next === null || rows.length >= read.limit) return done({ ...outcome, rows });
     const range = { ...read.range, start: next };
-    scanFirstRows(local, partition, epoch, { ...read, range }, done, rows);
+    scanRangeUpToLimit(local, partition, epoch, { ...read, range }, done, rows);
   });
 }

@@ -6,9 +6,9 @@
  * its scan schedule in memory, so a new primary resumes where the previous one stopped. Partitions without
  * expiry times are not scanned periodically.
  */
-import { logClockKey, expiryIndexKey, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
+import { clockTickPlaceholderKey, expiryIndexKey, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
-import { jobOfClaim } from '../../../core/protocol/model/queue.js';
+import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
@@ -16,8 +16,8 @@ import type { Clock, LocalReplicas } from '../../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
 import {
   CascadeDeleter,
-  unusedOperationFields,
-  scanFirstRows,
+  blankTransactionOpFields,
+  scanRangeUpToLimit,
   toInternalTransaction,
 } from './cascade-delete.js';
 import { interceptWrites } from '../intercept-writes.js';
@@ -111,9 +111,9 @@ export class ExpirySweeper {
     const epoch = this.ledEpochs.get(partition);
     if (epoch === undefined) return;
     const operation: TransactionOperation = {
-      ...unusedOperationFields,
+      ...blankTransactionOpFields,
       type: 'checkpointClock',
-      key: logClockKey,
+      key: clockTickPlaceholderKey,
     };
     this.local.write(partition, epoch, toInternalTransaction([operation]), () => undefined);
   }
@@ -137,7 +137,7 @@ export class ExpirySweeper {
     // before deletion.
     const limit = thresholds.expiredKeysPerWrite;
     const read = { range: expiryIndexRange, consistency: 'eventual', limit } as const;
-    scanFirstRows(this.local, partition, epoch, read, (outcome) => {
+    scanRangeUpToLimit(this.local, partition, epoch, read, (outcome) => {
       if (outcome.type === 'notApplied') return this.scheduleScan(partition, retryMs);
       const deadlines = outcome.rows.map(({ key }) => parseExpiryIndexKey(key));
       const due = deadlines.filter(({ at }) => at <= logTime);
@@ -158,9 +158,9 @@ export class ExpirySweeper {
     const keys: TransactionOperation[] = [];
     const claims: TransactionOperation[] = [];
     for (const { at, key } of due) {
-      const job = jobOfClaim(key);
-      if (job === null) keys.push({ ...unusedOperationFields, type: 'end', key, by: at });
-      else claims.push({ ...unusedOperationFields, type: 'release', key: job, by: at });
+      const job = claimNameToJobKey(key);
+      if (job === null) keys.push({ ...blankTransactionOpFields, type: 'end', key, by: at });
+      else claims.push({ ...blankTransactionOpFields, type: 'release', key: job, by: at });
     }
     const batches = keys.length > 0 ? [keys] : [];
     for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)

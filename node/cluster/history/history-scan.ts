@@ -2,13 +2,13 @@
  * Reads a key's version history from the local replica's log: either one specific version, or the latest
  * versions, found by scanning the log backward in chunks.
  */
-import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
-import { entryKey, isMultiKeyEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { readEntryKey, isMultiKeyEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
 import type {
   HistoryResponse,
   HistoryRequest,
   HistoricalVersion,
-  LogRangeOutcome,
+  LogRangeReadOutcome,
 } from '../../../core/protocol/messages/history-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';
@@ -80,7 +80,7 @@ class BackwardScan {
     this.local.readHistory(this.request.partition, read, (outcome) => this.onChunk(fromSeq, outcome));
   }
 
-  private onChunk(fromSeq: number, outcome: LogRangeOutcome): void {
+  private onChunk(fromSeq: number, outcome: LogRangeReadOutcome): void {
     if (outcome.type === 'notApplied') return this.done(rejected(outcome.detail));
     const { entries, baseSeq, lastSeq } = outcome;
     if (this.nextSeq > lastSeq) {
@@ -120,8 +120,8 @@ class BackwardScan {
  */
 function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
   const text = toKeyString(key);
-  if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(entryKey(entry)) !== text)) return [];
-  const change = entryChanges(entry).findLast((candidate) => toKeyString(candidate.key) === text);
+  if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(readEntryKey(entry)) !== text)) return [];
+  const change = decodeLogEntryChanges(entry).findLast((candidate) => toKeyString(candidate.key) === text);
   if (change === undefined) return [];
   const { kind, version, created, contentType, value } = change;
   const metadata = { version, isDelete: kind === 'delete', created, contentType, valueBytes: value.length };

@@ -11,12 +11,12 @@ import {
   type HistoryResult,
 } from '../../../core/protocol/messages/history-message.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
-import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
+import { internalKeyToDataKey } from '../../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { scanHistory } from './history-scan.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 
 const historyKind = 'history';
 /** Maximum number of concurrent history reads from this worker's clients. */
@@ -66,7 +66,7 @@ export class HistoryService {
   /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
     if (this.open.size >= maxInFlight)
-      return done(notApplied('overloaded', 'this worker has too many history reads in flight'));
+      return done(notAppliedOutcome('overloaded', 'this worker has too many history reads in flight'));
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const pending = { query, deadline, retryAt: Infinity, detail: 'not attempted yet', done };
     this.open.add(pending);
@@ -77,7 +77,7 @@ export class HistoryService {
     if (this.open.size === 0) return;
     const now = this.options.clock.now();
     for (const pending of [...this.open]) {
-      if (pending.deadline <= now) this.finish(pending, notApplied('unavailable', pending.detail));
+      if (pending.deadline <= now) this.finish(pending, notAppliedOutcome('unavailable', pending.detail));
       else if (pending.retryAt <= now) this.attempt(pending);
     }
   }
@@ -91,7 +91,7 @@ export class HistoryService {
     pending.retryAt = Infinity;
     const ring = local.ring();
     // An internal key is stored in the partition of the key that it belongs to.
-    const partition = partitionOf(dataKeyOf(pending.query.key), ring?.partitionCount ?? 1);
+    const partition = partitionOf(internalKeyToDataKey(pending.query.key), ring?.partitionCount ?? 1);
     const record = ring?.partitions[partition];
     const primary = record?.primary.id ?? '';
     const isReachable = (worker: WorkerId) => worker === id || isConnected(worker);

@@ -3,10 +3,10 @@
  * between coordinators.
  */
 import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
-import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { WorkerInbox } from '../../ports.js';
+import type { WorkerNetworkHandlers } from '../../ports.js';
 import type { Gateway } from '../coordinator/gateway.js';
 
 /** Returns whether a peer message belongs to a client request, as opposed to replication. */
@@ -26,9 +26,9 @@ function isForGateway({ type }: PeerMessage): boolean {
   }
 }
 
-export class PeerMessageDispatcher implements WorkerInbox {
+export class PeerMessageDispatcher implements WorkerNetworkHandlers {
   constructor(
-    private readonly worker: WorkerInbox,
+    private readonly worker: WorkerNetworkHandlers,
     private readonly gateway: Pick<Gateway, 'peerConnected' | 'peerDisconnected' | 'peerMessage'>,
     /**
      * Callback that makes the worker's periodic tick run soon. Called when a controller has sent a request or
@@ -37,7 +37,7 @@ export class PeerMessageDispatcher implements WorkerInbox {
     private readonly wake: () => void,
   ) {}
 
-  peerConnected(peer: PeerBoot): void {
+  peerConnected(peer: PeerBootRecord): void {
     this.worker.peerConnected(peer);
     this.gateway.peerConnected(peer.id);
     this.wake();

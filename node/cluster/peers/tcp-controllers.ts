@@ -8,11 +8,11 @@ import {
   type WorkerReport,
 } from '../../../core/protocol/messages/control-message.js';
 import { decode, WireError } from '../../../core/protocol/wire/wire.js';
-import type { Hello } from '../../../core/protocol/messages/peer-message.js';
+import type { HandshakeHello } from '../../../core/protocol/messages/peer-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import type { FramedStream, StreamClosure } from '../../../platform/stream/framed-stream.js';
+import type { FramedStream, StreamCloseInfo } from '../../../platform/stream/framed-stream.js';
 import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
-import type { ControllerConnections, WorkerInbox } from '../../ports.js';
+import type { ControllerConnections, WorkerNetworkHandlers } from '../../ports.js';
 
 const controllersMax = 16;
 /**
@@ -22,12 +22,12 @@ const controllersMax = 16;
  */
 const idleTimeoutFactor = 3;
 
-export class TcpControllers implements ControllerConnections {
+export class TcpControllerConnections implements ControllerConnections {
   private readonly streams = new Map<string, FramedStream>();
 
   constructor(
     private readonly logger: Logger,
-    private readonly inbox: () => WorkerInbox,
+    private readonly inbox: () => WorkerNetworkHandlers,
   ) {}
 
   send(controller: string, report: WorkerReport): void {
@@ -41,11 +41,11 @@ export class TcpControllers implements ControllerConnections {
   }
 
   /** Returns why a controller's connection must be rejected, or null if it is accepted. */
-  checkHandshake(hello: Hello): HandshakeRejection | null {
+  checkHandshake(hello: HandshakeHello): HandshakeRejection | null {
     return this.streams.size >= controllersMax && !this.streams.has(hello.id) ? 'too_many_connections' : null;
   }
 
-  accept(stream: FramedStream, hello: Hello, onClose: (end: StreamClosure) => void): void {
+  accept(stream: FramedStream, hello: HandshakeHello, onClose: (end: StreamCloseInfo) => void): void {
     const { id } = hello;
     this.streams.get(id)?.close('replaced', `by boot ${hello.runId}`);
     this.streams.set(id, stream);

@@ -1,22 +1,22 @@
 /**
- * Listens on the worker's peer port, and passes each connection that completes the handshake to `TcpPeers` or
- * `TcpControllers`.
+ * Listens on the worker's peer port, and passes each connection that completes the handshake to `TcpPeerConnections` or
+ * `TcpControllerConnections`.
  */
 import { StreamServer, type StreamServerOptions } from '../../../platform/stream/stream-server.js';
-import type { Hello } from '../../../core/protocol/messages/peer-message.js';
+import type { HandshakeHello } from '../../../core/protocol/messages/peer-message.js';
 import type { LocalStoreId, WorkerId } from '../../../core/ring/ring-record.js';
-import type { StreamClosure } from '../../../platform/stream/framed-stream.js';
-import type { TcpControllers } from './tcp-controllers.js';
-import type { TcpPeers } from './tcp-peers.js';
+import type { StreamCloseInfo } from '../../../platform/stream/framed-stream.js';
+import type { TcpControllerConnections } from './tcp-controllers.js';
+import type { TcpPeerConnections } from './tcp-peers.js';
 
 export interface TcpListenerOptions extends StreamServerOptions {
-  seen: (peer: WorkerId, storeId?: LocalStoreId) => Hello['seen'];
+  seen: (peer: WorkerId, storeId?: LocalStoreId) => HandshakeHello['seen'];
 }
 
 export class TcpListener extends StreamServer {
-  constructor(options: TcpListenerOptions, peers: TcpPeers, controllers: TcpControllers) {
-    const ownerOf = (hello: Hello) => (hello.role === 'worker' ? peers : controllers);
-    const onClose = (hello: Hello, { reason, detail }: StreamClosure) => {
+  constructor(options: TcpListenerOptions, peers: TcpPeerConnections, controllers: TcpControllerConnections) {
+    const ownerOf = (hello: HandshakeHello) => (hello.role === 'worker' ? peers : controllers);
+    const onClose = (hello: HandshakeHello, { reason, detail }: StreamCloseInfo) => {
       options.metrics.countClosed(reason);
       options.logger.info('peer connection closed', { peer: hello.id, role: hello.role, reason, detail });
     };

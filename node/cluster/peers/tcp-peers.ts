@@ -7,12 +7,12 @@ import { largeValueThresholdBytes } from '../../../core/limits.js';
 import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
 import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
 import { StreamDialer, type DialerOptions } from '../../../platform/stream/stream-dialer.js';
-import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
-import type { Hello, PeerMessage } from '../../../core/protocol/messages/peer-message.js';
-import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
-import type { FramedStream, StreamClosure } from '../../../platform/stream/framed-stream.js';
+import type { PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { HandshakeHello, PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import type { RingMember, WorkerId } from '../../../core/ring/ring-record.js';
+import type { FramedStream, StreamCloseInfo } from '../../../platform/stream/framed-stream.js';
 import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
-import type { Peers, WorkerInbox } from '../../ports.js';
+import type { WorkerPeerConnections, WorkerNetworkHandlers } from '../../ports.js';
 import { hasCapability } from '../../../core/protocol/model/boot-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 
@@ -20,7 +20,7 @@ const aliveFrame = encode(peerFrameCodec, [{ type: 'alive' }]);
 
 interface PeerStream {
   stream: FramedStream;
-  boot: PeerBoot;
+  boot: PeerBootRecord;
   pid: number;
 }
 
@@ -32,31 +32,31 @@ interface PeerStream {
  * - `bulkBytes`: size of the large read responses, which have low priority.
  * - `idleForMs`: time since the peer's last message.
  */
-export interface PeerLoad {
+export interface PeerSendQueueStats {
   queuedBytes: number;
   urgentBytes: number;
   bulkBytes: number;
   idleForMs: number;
 }
 
-export interface TcpPeersOptions extends DialerOptions {
+export interface TcpPeerConnectionsOptions extends DialerOptions {
   /**
    * Returns what this worker has recorded about the most recent process start of a peer, to be sent in the
    * handshake.
    */
-  seen: (peer: WorkerId) => Hello['seen'];
+  seen: (peer: WorkerId) => HandshakeHello['seen'];
 }
 
-export class TcpPeers implements Peers {
+export class TcpPeerConnections implements WorkerPeerConnections {
   private readonly streams = new Map<WorkerId, PeerStream>();
   private readonly dialers = new Map<WorkerId, StreamDialer>();
 
   constructor(
-    private readonly options: TcpPeersOptions,
-    private readonly inbox: () => WorkerInbox,
+    private readonly options: TcpPeerConnectionsOptions,
+    private readonly inbox: () => WorkerNetworkHandlers,
   ) {}
 
-  connect(members: ReadonlyMap<WorkerId, Member>): void {
+  connect(members: ReadonlyMap<WorkerId, RingMember>): void {
     for (const [id, dialer] of this.dialers) {
       const member = members.get(id);
       const { host, port } = dialer.address;
@@ -98,7 +98,7 @@ export class TcpPeers implements Peers {
   }
 
   /** Returns the load on a peer's connection, or null if the peer is not connected. */
-  loadOf(peer: WorkerId): PeerLoad | null {
+  loadOf(peer: WorkerId): PeerSendQueueStats | null {
     return this.streams.get(peer)?.stream ?? null;
   }
 
@@ -113,7 +113,7 @@ export class TcpPeers implements Peers {
   }
 
   /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
-  checkHandshake(hello: Hello): HandshakeRejection | null {
+  checkHandshake(hello: HandshakeHello): HandshakeRejection | null {
     if (this.isDialerFor(hello.id)) return 'wrong_direction';
     const current = this.streams.get(hello.id)?.boot;
     const isStale = current?.storeId === hello.storeId && current.bootCount > hello.bootCount;
@@ -121,7 +121,7 @@ export class TcpPeers implements Peers {
   }
 
   /** Registers an incoming or outgoing connection after its handshake. */
-  accept(stream: FramedStream, hello: Hello, onClose: (end: StreamClosure) => void): void {
+  accept(stream: FramedStream, hello: HandshakeHello, onClose: (end: StreamCloseInfo) => void): void {
     const { id, storeId, bootCount, runId } = hello;
     this.streams.get(id)?.stream.close('replaced', `by boot ${runId}`);
     const peer: PeerStream = { stream, boot: { id, storeId, bootCount, runId }, pid: hello.pid };
@@ -165,8 +165,8 @@ export class TcpPeers implements Peers {
 
 type Transport = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenWritable';
 
-/** Adapts `TcpPeers` to the transport options that the gateway uses to reach other workers. */
-export function createGatewayTransport(peers: TcpPeers): Required<Pick<GatewayOptions, Transport>> {
+/** Adapts `TcpPeerConnections` to the transport options that the gateway uses to reach other workers. */
+export function createGatewayTransport(peers: TcpPeerConnections): Required<Pick<GatewayOptions, Transport>> {
   return {
     send: (peer, message) => peers.send(peer, message),
     isConnected: (peer) => peers.pidOf(peer) !== null,

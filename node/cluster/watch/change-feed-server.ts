@@ -4,12 +4,12 @@
  * write commits.
  */
 import {
-  changesRequestCodec,
-  changesResponseCodec,
+  changeFeedRequestCodec,
+  changeFeedResponseCodec,
   emptyLogPosition,
-  type ChangesOutcome,
+  type ChangeFeedReadOutcome,
   type PartitionChanges,
-  type ChangesRequest,
+  type ChangeFeedRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { thresholds } from '../../../core/thresholds.js';
@@ -18,7 +18,7 @@ import type { PeerRpc } from '../coordinator/peer-rpc.js';
 import { oncePerIteration } from '../event-loop-budget.js';
 
 /** Name of the RPC with which a worker long-polls another worker for committed changes. */
-export const changesRpcKind = 'changes';
+export const pollChangesRpcName = 'changes';
 
 /**
  * Maximum time, in milliseconds, that a long-poll response with changes is delayed because the leadership of
@@ -29,7 +29,7 @@ const quorumWaitMs = 1_000;
 export type PartitionChangesCallback = (parts: PartitionChanges[]) => void;
 
 interface PendingPoll {
-  partitions: Map<number, ChangesRequest['partitions'][number]>;
+  partitions: Map<number, ChangeFeedRequest['partitions'][number]>;
   bytesMax: number;
   deadline: number;
   /** Partitions that may have new commits since they were last read. */
@@ -70,15 +70,15 @@ export class ChangeFeedServer {
 
   /** Starts serving the long polls of other workers. */
   servePeers(rpc: PeerRpc): void {
-    rpc.register(changesRpcKind, (body, respond) =>
-      this.serve(decode(changesRequestCodec, body), (parts) =>
-        respond(encode(changesResponseCodec, { parts, ringVersion: this.local.ring()?.version ?? 0 })),
+    rpc.register(pollChangesRpcName, (body, respond) =>
+      this.serve(decode(changeFeedRequestCodec, body), (parts) =>
+        respond(encode(changeFeedResponseCodec, { parts, ringVersion: this.local.ring()?.version ?? 0 })),
       ),
     );
   }
 
   /** Serves a long poll. `done` is called exactly once, possibly synchronously. */
-  serve({ partitions, bytesMax, waitMs }: ChangesRequest, done: PartitionChangesCallback): void {
+  serve({ partitions, bytesMax, waitMs }: ChangeFeedRequest, done: PartitionChangesCallback): void {
     const poll: PendingPoll = {
       partitions: new Map(partitions.map((requested) => [requested.partition, requested])),
       bytesMax,
@@ -160,7 +160,7 @@ export class ChangeFeedServer {
  */
 function toPartitionChanges(
   partition: number,
-  outcome: ChangesOutcome,
+  outcome: ChangeFeedReadOutcome,
   wantsPosition: boolean,
 ): PartitionChanges | null {
   const nothing = { partition, entries: [], through: emptyLogPosition, detail: '' };

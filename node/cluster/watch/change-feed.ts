@@ -3,12 +3,12 @@
  * partition, regardless of the number of watchers, and resumes from it after a primary change, so there are
  * no gaps.
  */
-import { parseEntry, type Checksum, type Entry } from '../../../core/protocol/wire/entry.js';
+import { parseEntry, type ChecksumFunction, type Entry } from '../../../core/protocol/wire/entry.js';
 import {
-  changesResponseCodec,
-  changesRequestCodec,
+  changeFeedResponseCodec,
+  changeFeedRequestCodec,
   type PartitionChanges,
-  type ChangesRequest,
+  type ChangeFeedRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
@@ -17,7 +17,7 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/thresholds.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { routeToPrimary } from '../coordinator/route.js';
-import { changesRpcKind, type ChangeFeedServer } from './change-feed-server.js';
+import { pollChangesRpcName, type ChangeFeedServer } from './change-feed-server.js';
 import { oncePerIteration } from '../event-loop-budget.js';
 
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
@@ -26,7 +26,7 @@ const responseTimeoutMs = 1_500;
 const retryMs = 50;
 
 export interface ChangeFeedOptions extends RpcServiceOptions {
-  checksum: Checksum;
+  checksum: ChecksumFunction;
   server: ChangeFeedServer;
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
@@ -56,7 +56,7 @@ interface PartitionFeed {
   retryAt: number;
 }
 
-type PolledPartitions = ChangesRequest['partitions'];
+type PolledPartitions = ChangeFeedRequest['partitions'];
 
 export class ChangeFeed {
   private readonly feeds = new Map<number, PartitionFeed>();
@@ -167,9 +167,9 @@ export class ChangeFeed {
     const request = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
     const onResponse = (parts: PartitionChanges[] | null) => this.onResponse(number, partitions, parts);
     if (worker === id) return server.serve(request, onResponse);
-    const body = encode(changesRequestCodec, request);
-    rpc.call(worker, changesRpcKind, body, waitMs + responseTimeoutMs, (response) =>
-      onResponse(decodeRpcResponse(changesResponseCodec, response)?.parts ?? null),
+    const body = encode(changeFeedRequestCodec, request);
+    rpc.call(worker, pollChangesRpcName, body, waitMs + responseTimeoutMs, (response) =>
+      onResponse(decodeRpcResponse(changeFeedResponseCodec, response)?.parts ?? null),
     );
   }
 

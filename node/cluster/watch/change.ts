@@ -1,6 +1,6 @@
 /** A change event for watchers. Caches its serialized forms, because many watchers may receive it. */
 import { Buffer } from 'node:buffer';
-import { entryChanges, type EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import { decodeLogEntryChanges, type LogEntryChange } from '../../../core/protocol/wire/entry-changes.js';
 import { toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
 import { expiryRecordKey, isInternalKey } from '../../../core/protocol/model/expiry.js';
 import { claimRecordPrefix } from '../../../core/protocol/model/queue.js';
@@ -10,14 +10,14 @@ export class Change {
   private readonly serialized = new Map<string, Buffer>();
 
   constructor(
-    private readonly content: EntryChange,
+    private readonly content: LogEntryChange,
     /** Whether the key expired, as opposed to being explicitly deleted. */
     readonly isExpired = false,
     /** Whether this change is a consumer claiming a job. */
     readonly isClaimed = false,
   ) {}
 
-  get kind(): EntryChange['kind'] {
+  get kind(): LogEntryChange['kind'] {
     return this.content.kind;
   }
 
@@ -53,21 +53,21 @@ export class Change {
 
 /** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
 export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
-  const isVisible = ({ key }: EntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
-  const changes = entryChanges(entry);
+  const isVisible = ({ key }: LogEntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
+  const changes = decodeLogEntryChanges(entry);
   if (changes.length === 1) return changes.filter(isVisible).map((change) => new Change(change, false));
   const deleted = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));
-  const isExpired = (change: EntryChange) => deleted.includes(toKeyString(expiryRecordKey(change.key)));
+  const isExpired = (change: LogEntryChange) => deleted.includes(toKeyString(expiryRecordKey(change.key)));
   const claims = changes.filter(
     ({ kind, key }) => kind === 'put' && toKeyString(key).startsWith(claimRecordPrefix),
   );
-  const isClaimed = ({ key }: EntryChange) =>
+  const isClaimed = ({ key }: LogEntryChange) =>
     claims.some((claim) => toKeyString(claim.key) === claimRecordPrefix + toKeyString(key));
   return changes.filter(isVisible).map((change) => new Change(change, isExpired(change), isClaimed(change)));
 }
 
 /** Returns whether the change after index `at` belongs to the same transaction. */
-export function continuesTransaction(changes: readonly Change[], at: number): boolean {
+export function isNextInSameTransaction(changes: readonly Change[], at: number): boolean {
   const [version, next] = [changes[at]?.version, changes[at + 1]?.version];
   return version !== undefined && next?.seq === version.seq && next.epoch === version.epoch;
 }

@@ -13,7 +13,7 @@ export interface AuditSink {
   append(line: AuditRecord): void;
 }
 
-export interface Denial {
+export interface AccessDenial {
   /** The missing permission, or null if the client is unauthenticated. */
   permission: RequiredPermission | null;
   status: number;
@@ -30,7 +30,7 @@ export class Auditor {
     return isBacklogged === true && (level === 'writes' || level === 'all');
   }
 
-  denied(subject: string, auth: AuthContext, apiRequest: ApiRequest, denial: Denial): void {
+  denied(subject: string, auth: AuthContext, apiRequest: ApiRequest, denial: AccessDenial): void {
     const { permission, status, isPermissive } = denial;
     if (this.log.level === 'none') return;
     const missing = permission ?? requiredPermissions(apiRequest)[0];

@@ -2,7 +2,7 @@
 import type { Express, Request } from 'express';
 import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/origin-guard.js';
-import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
+import type { LoopbackAuthBypass } from '../../../platform/http/loopback-bypass.js';
 import { requestIdHeader } from '../../../platform/http/response.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ApiRequest } from '../request-types.js';
@@ -26,7 +26,7 @@ export function authorizeRequest(
     authorization: authorizer === null ? null : getAuthorizationHeader(request),
     requestId: sanitizeRequestId(request.get(requestIdHeader) ?? null),
     address: socket.remoteAddress ?? '',
-    isLocal: usesLoopbackBypass(request),
+    isLocal: usesLoopbackAuthBypass(request),
   };
   if (authorizer === null || authorizer.isOpen) return auth;
   authorizer.check(auth, apiRequest);
@@ -43,7 +43,7 @@ export function authorizeRequest(
  * Installs middleware that records whether the loopback authentication bypass applies. Call before adding
  * routes.
  */
-export function installLoopbackDetection(app: Express, loopbackBypass: LoopbackBypass): void {
+export function installLoopbackDetection(app: Express, loopbackBypass: LoopbackAuthBypass): void {
   app.use(({ socket, headers }, { locals }, next) => {
     const { host = null, origin = null } = headers;
     const isForwarded = headers.forwarded !== undefined || headers['x-forwarded-for'] !== undefined;
@@ -52,7 +52,7 @@ export function installLoopbackDetection(app: Express, loopbackBypass: LoopbackB
   });
 }
 
-export function usesLoopbackBypass({ res }: Request): boolean {
+export function usesLoopbackAuthBypass({ res }: Request): boolean {
   return res?.locals.isLocal === true;
 }
 

@@ -1,7 +1,7 @@
 /** Creates the authorizer and connects it to its policy source: an access file, or the cluster. */
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { watchPolicyFile } from '../../../platform/access/policy-file-watcher.js';
-import { parsePolicy, compileFilePolicy } from '../../../platform/access/compiled-policy.js';
+import { parsePolicy, compileAccessFilePolicy } from '../../../platform/access/compiled-policy.js';
 import { AuditLog } from '../../../platform/access/audit-log.js';
 import type { AuditLevel } from '../../../platform/access/auth-mode.js';
 import { isInternalAuthorization } from '../../../platform/access/internal-token.js';
@@ -10,8 +10,8 @@ import type { Logger } from '../../../platform/logger.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { accessMetrics } from '../../telemetry/metrics/worker-metrics.js';
-import type { RejectedConfiguration } from '../../telemetry/status/rejected-configuration.js';
-import { policyText, type PolicyFile } from '../../storage/policy-file.js';
+import type { ConfigRejectionTracker } from '../../telemetry/status/rejected-configuration.js';
+import { decodePolicyText, type PolicyFile } from '../../storage/policy-file.js';
 import { PolicyAuthorizer } from './policy-authorizer.js';
 
 export interface AuthorizerSettings {
@@ -30,7 +30,7 @@ export interface AuthorizerDependencies {
   metrics: Metrics;
   logger: Logger;
   /** The registry of rejected configuration, to which errors in the access policy are reported. */
-  rejected?: RejectedConfiguration;
+  rejected?: ConfigRejectionTracker;
   /** The TLS mode of the client port. An access policy received from the cluster can overwrite it. */
   tls: { mode: TlsMode };
   /** Provides the ring configuration, whose worker count is used to divide rate limits. */
@@ -78,7 +78,7 @@ function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger):
   watchPolicyFile(file, ({ grants, problem }) => {
     current = problem;
     // A worker that has never loaded a valid document stays unready, so that clients try another one.
-    if (grants.length > 0 || !authorizer.isPolicyMissing) authorizer.adopt(compileFilePolicy(grants));
+    if (grants.length > 0 || !authorizer.isPolicyMissing) authorizer.adopt(compileAccessFilePolicy(grants));
     const inEffect = grants.map(({ name }) => name).join();
     if (problem === '') logger.info('access policy loaded', { grants: inEffect });
     else
@@ -103,7 +103,7 @@ function followCluster(
   if (!mustWait && isNew) authorizer.adopt({ mode: 'disabled', grants: [], issuers: [] });
   else logger.info('access policy not loaded; rejecting client requests');
   policyFile.adopt = ({ version, body }) => {
-    const { rules, skipped: leftOut } = parsePolicy(policyText(body));
+    const { rules, skipped: leftOut } = parsePolicy(decodePolicyText(body));
     tls.mode = rules.tls ?? tls.mode;
     authorizer.adopt(rules);
     logger.info('access policy loaded', { version, mode: rules.mode, grants: rules.grants.length });

@@ -7,12 +7,12 @@
  * conditional write therefore requires `read`. `write` alone is enough to learn whether the key existed.
  */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import { permissionsOf } from '../../service/commands.js';
+import { permissionsOfCommand } from '../../service/commands.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import { permissionsOfRow } from '../../service/import/file-importer.js';
 import type { ApiRequest } from '../request-types.js';
 import { Buffer } from 'node:buffer';
-import { endOfPrefix, minDataKey } from '../../../core/protocol/model/key-range.js';
+import { prefixUpperBound, minDataKey } from '../../../core/protocol/model/key-range.js';
 import { decodeKey } from '../../service/json-fields.js';
 
 export function requiredPermissions(apiRequest: ApiRequest): readonly RequiredPermission[] {
@@ -29,7 +29,7 @@ export function requiredPermissions(apiRequest: ApiRequest): readonly RequiredPe
     case 'import':
       return [];
     default:
-      return permissionsOf(apiRequest);
+      return permissionsOfCommand(apiRequest);
   }
 }
 
@@ -60,7 +60,7 @@ export function permissionScope({ keys }: RequiredPermission): PermissionScope {
   const { start, end } = keys;
   const isFirst = Buffer.compare(start, minDataKey) === 0;
   if (isFirst && end === null) return { prefix: '' };
-  const prefixEnd = endOfPrefix(start);
+  const prefixEnd = prefixUpperBound(start);
   if (prefixEnd !== null && end !== null && Buffer.compare(prefixEnd, end) === 0)
     return { prefix: decodeKey(start) };
   return { from: isFirst ? '' : decodeKey(start), ...(end === null ? {} : { to: decodeKey(end) }) };

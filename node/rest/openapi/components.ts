@@ -1,7 +1,7 @@
 /** Parameters, headers and error responses shared by operations in the OpenAPI specification. */
 import { errorKinds, type ErrorCode } from '../../../core/errors.js';
 import { versionPattern } from '../../service/versions.js';
-import { keySchema, oneOf } from './schema-builders.js';
+import { keySchema, oneOfSchema } from './schema-builders.js';
 
 const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };
 const etagPattern = '^"[1-9][0-9]*-[1-9][0-9]*"$';
@@ -26,15 +26,15 @@ const expiresInHeader = {
   description: 'With `includeTtl=true`: the remaining TTL in seconds, if the key has one.',
   schema: { type: 'string', pattern: '^[0-9]+([.][0-9]+)?$' },
 };
-export const replayHeaders = { 'Idempotency-Replayed': idempotentReplayHeader };
-export const waitHeaders = { 'Kvorum-Waited-Seconds': waitedSecondsHeader };
+export const idempotentReplayHeaders = { 'Idempotency-Replayed': idempotentReplayHeader };
+export const waitedSecondsHeaders = { 'Kvorum-Waited-Seconds': waitedSecondsHeader };
 /** The headers of the response to a successful write of one key. */
-export const writeHeaders = { ETag: requiredEtagHeader, ...replayHeaders };
+export const writeHeaders = { ETag: requiredEtagHeader, ...idempotentReplayHeaders };
 /** The headers of the response to a successful read of one key. */
 export const readHeaders = {
   ETag: requiredEtagHeader,
   'Kvorum-Stale-Ms': staleHeader,
-  ...waitHeaders,
+  ...waitedSecondsHeaders,
   'Kvorum-Expires-In': expiresInHeader,
 };
 const requestIdSent = {
@@ -68,8 +68,8 @@ function problemHeaders(status: number): Record<string, object> {
 
 function ownHeaders(status: number): Record<string, object> {
   if (status === 429 || status === 503 || status === 507) return { 'Retry-After': retryAfter };
-  if (status === 412) return { ETag: etag, ...waitHeaders };
-  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, ...waitHeaders };
+  if (status === 412) return { ETag: etag, ...waitedSecondsHeaders };
+  if (status === 404) return { 'Kvorum-Stale-Ms': staleHeader, ...waitedSecondsHeaders };
   if (status === 401) return { 'WWW-Authenticate': { required: true, schema: { type: 'string' } } };
   if (status === 405) return { Allow: { required: true, schema: { type: 'string' } } };
   return {};
@@ -108,7 +108,7 @@ export function queryParameter(name: string, description: string, schema: object
 }
 
 /** Returns a boolean query parameter that defaults to false. */
-export function flagParameter(name: string, description: string) {
+export function booleanQueryParameter(name: string, description: string) {
   return queryParameter(name, description, { type: 'boolean', default: false });
 }
 /** Returns the `wait` query parameter of a blocking request. */
@@ -134,26 +134,26 @@ const entityTag = '(W/)?"[!#-~]*"';
 const entityTags = { type: 'string', pattern: `^([*]|${entityTag}( *, *${entityTag})*)$` };
 /** Schema of a parameter that contains a key version, with or without the quotes of an entity tag. */
 export const versionParameter = { type: 'string', pattern: `^(${versionPattern}|"${versionPattern}")$` };
-export const ifMatch = headerParameter(
+export const ifMatchParameter = headerParameter(
   'If-Match',
   'Requires the key to have one of these versions, or with `*` to exist.',
   entityTags,
 );
-export const ifNoneMatch = headerParameter(
+export const ifNoneMatchParameter = headerParameter(
   'If-None-Match',
   'Requires the key to have none of these versions, or with `*` to be absent.',
   entityTags,
 );
-export const idempotencyKey = headerParameter(
+export const idempotencyKeyParameter = headerParameter(
   'Idempotency-Key',
   '1 to 255 printable ASCII characters: a retry returns the first response. Scoped to the key that is written.',
   { type: 'string', minLength: 1, maxLength: 255, pattern: '^[ -~]+$' },
 );
-export const requestId = headerParameter(
+export const requestIdParameter = headerParameter(
   'X-Request-Id',
   'A request ID of 1 to 128 visible ASCII characters, for correlation with logs.',
 );
-export const consistencySchema = { ...oneOf('linearizable', 'eventual'), default: 'linearizable' };
+export const consistencySchema = { ...oneOfSchema('linearizable', 'eventual'), default: 'linearizable' };
 export const readParameters = [
   queryParameter(
     'consistency',
@@ -165,7 +165,7 @@ export const readParameters = [
     'Allows any replica that has reached this version to respond.',
     versionParameter,
   ),
-  ifMatch,
-  ifNoneMatch,
-  requestId,
+  ifMatchParameter,
+  ifNoneMatchParameter,
+  requestIdParameter,
 ];

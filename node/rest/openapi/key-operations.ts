@@ -1,26 +1,26 @@
 /** The OpenAPI definitions of the single-key routes, `/v1/kv` and `/v1/kv/{key}`. */
 import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
-import { maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
+import { maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
 import { hashTagKeyPattern } from '../../service/write-fields.js';
 import {
-  idempotencyKey,
-  ifMatch,
-  ifNoneMatch,
+  idempotencyKeyParameter,
+  ifMatchParameter,
+  ifNoneMatchParameter,
   errorResponses,
   queryParameter,
   readParameters,
   readErrorCodes,
-  requestId,
+  requestIdParameter,
   versionParameter,
   writeErrorCodes,
-  flagParameter,
+  booleanQueryParameter,
   waitParameter,
   writeHeaders,
-  waitHeaders,
-  replayHeaders,
+  waitedSecondsHeaders,
+  idempotentReplayHeaders,
   readHeaders,
 } from './components.js';
-import { json, keySchema, safeInteger, ttlSeconds, version } from './schema-builders.js';
+import { json, keySchema, safeIntegerSchema, ttlSecondsSchema, keyVersionSchema } from './schema-builders.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   return {
@@ -45,7 +45,7 @@ const owner = queryParameter('owner', 'Another key with the same {tag}. This key
   pattern: hashTagKeyPattern,
 });
 const pastVersion = queryParameter('version', 'Reads this earlier version of the key.', versionParameter);
-const includeTtl = flagParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.');
+const includeTtl = booleanQueryParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.');
 const waitForLock = waitParameter(
   'With `ttl` and `If-None-Match: *`: seconds to wait for the key to be absent.',
 );
@@ -56,14 +56,14 @@ const raw = { schema: { type: 'string', contentMediaType: 'application/octet-str
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
 const writeResponse = (description: string) => ({
   description,
-  headers: { ...writeHeaders, ...waitHeaders },
+  headers: { ...writeHeaders, ...waitedSecondsHeaders },
   content: json('WriteResult'),
 });
 
 const deletionVersion = {
   required: true,
   description: 'The version of the deletion, for `minVersion`.',
-  schema: version,
+  schema: keyVersionSchema,
 };
 
 const postOperation = (idSuffix: string) => ({
@@ -73,17 +73,17 @@ const postOperation = (idSuffix: string) => ({
     queryParameter(
       'increment',
       'The amount to add, which may be negative. An absent key counts as 0.',
-      safeInteger,
+      safeIntegerSchema,
     ),
-    queryParameter('min', 'Rejects the increment if the result would be lower.', safeInteger),
-    queryParameter('max', 'Rejects the increment if the result would be higher.', safeInteger),
-    queryParameter('ttl', 'The TTL in seconds, if the increment creates the counter.', ttlSeconds),
+    queryParameter('min', 'Rejects the increment if the result would be lower.', safeIntegerSchema),
+    queryParameter('max', 'Rejects the increment if the result would be higher.', safeIntegerSchema),
+    queryParameter('ttl', 'The TTL in seconds, if the increment creates the counter.', ttlSecondsSchema),
     queryParameter(
       'renew',
       'Instead of `increment`: extends an existing TTL or claim to this many seconds.',
-      ttlSeconds,
+      ttlSecondsSchema,
     ),
-    flagParameter(
+    booleanQueryParameter(
       'enqueue',
       'Instead of `increment`: adds the body as a job to the queue `key`, such as `{jobs}/`.',
     ),
@@ -101,12 +101,12 @@ const postOperation = (idSuffix: string) => ({
     queryParameter('minAttempt', 'With `release=backoff`: counts this delivery as at least this attempt.', {
       type: 'integer',
       minimum: 1,
-      maximum: maxAttemptsLimit,
+      maximum: maxAllowedJobAttempts,
     }),
-    ifMatch,
-    ifNoneMatch,
-    idempotencyKey,
-    requestId,
+    ifMatchParameter,
+    ifNoneMatchParameter,
+    idempotencyKeyParameter,
+    requestIdParameter,
   ],
   requestBody: {
     required: false,
@@ -130,7 +130,7 @@ const postOperation = (idSuffix: string) => ({
  * Returns the OpenAPI path item of a single-key route. `idSuffix` is appended to each operation ID, from
  * which client generators derive function names.
  */
-export const keyOperations = (parameter: object, idSuffix: string) => ({
+export const buildKeyPathItem = (parameter: object, idSuffix: string) => ({
   parameters: [parameter],
   get: {
     operationId: `getValue${idSuffix}`,
@@ -147,7 +147,7 @@ export const keyOperations = (parameter: object, idSuffix: string) => ({
   put: {
     operationId: `putValue${idSuffix}`,
     summary: 'Writes a value',
-    parameters: [timeToLive, owner, waitForLock, ifMatch, ifNoneMatch, idempotencyKey, requestId],
+    parameters: [timeToLive, owner, waitForLock, ifMatchParameter, ifNoneMatchParameter, idempotencyKeyParameter, requestIdParameter],
     requestBody: { required: true, description: 'The raw value.', content: rawContent },
     responses: {
       '200': writeResponse('The value was replaced.'),
@@ -161,11 +161,11 @@ export const keyOperations = (parameter: object, idSuffix: string) => ({
   delete: {
     operationId: `deleteValue${idSuffix}`,
     summary: 'Deletes a key',
-    parameters: [ifMatch, ifNoneMatch, idempotencyKey, requestId],
+    parameters: [ifMatchParameter, ifNoneMatchParameter, idempotencyKeyParameter, requestIdParameter],
     responses: {
       '204': {
         description: 'The key was deleted.',
-        headers: { 'Kvorum-Version': deletionVersion, ...replayHeaders },
+        headers: { 'Kvorum-Version': deletionVersion, ...idempotentReplayHeaders },
       },
       ...writeErrorCodes,
       ...errorResponses('key-not-found'),

@@ -1,21 +1,21 @@
 /** Multi-key operations in the OpenAPI specification. */
-import { delimiterBytesMax } from '../../../core/protocol/messages/range-read.js';
+import { maxDelimiterBytes } from '../../../core/protocol/messages/range-read.js';
 import { batchKeyLengthMax } from '../routes/batch-endpoint.js';
 import {
   headerParameter,
-  idempotencyKey,
+  idempotencyKeyParameter,
   errorResponses,
   queryParameter,
   keyQueryParameter,
   readErrorCodes,
-  requestId,
+  requestIdParameter,
   writeErrorCodes,
-  flagParameter,
+  booleanQueryParameter,
   waitParameter,
-  replayHeaders,
+  idempotentReplayHeaders,
   consistencySchema,
 } from './components.js';
-import { json, keySchema, prefixSchema, text, array, oneOf } from './schema-builders.js';
+import { json, keySchema, prefixSchema, stringSchema, arraySchema, oneOfSchema } from './schema-builders.js';
 
 const pageLimit = { type: 'integer', minimum: 1, maximum: 1_000 };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
@@ -39,8 +39,8 @@ export const batchOperations = {
     operationId: 'batch',
     summary: 'Executes up to 1,000 independent operations',
     parameters: [
-      { ...idempotencyKey, schema: { ...idempotencyKey.schema, maxLength: batchKeyLengthMax } },
-      requestId,
+      { ...idempotencyKeyParameter, schema: { ...idempotencyKeyParameter.schema, maxLength: batchKeyLengthMax } },
+      requestIdParameter,
     ],
     requestBody: { required: true, content: json('Batch') },
     responses: {
@@ -69,17 +69,17 @@ export const listOperations = {
       ...range,
       queryParameter('after', 'The `nextAfter` of the previous page.', keySchema),
       queryParameter('limit', 'The maximum number of keys per page.', { ...pageLimit, default: 1_000 }),
-      flagParameter('reverse', 'Lists in descending order.'),
+      booleanQueryParameter('reverse', 'Lists in descending order.'),
       queryParameter(
         'delimiter',
         'Groups keys that contain the delimiter after the prefix into one `prefix` row.',
-        { ...keySchema, maxLength: delimiterBytesMax },
+        { ...keySchema, maxLength: maxDelimiterBytes },
       ),
-      flagParameter('values', 'Includes the values, up to 8 MiB per page.'),
-      flagParameter('includeTtl', 'Includes the remaining TTL of each key that has one.'),
-      flagParameter('count', 'Returns only the number of keys.'),
+      booleanQueryParameter('values', 'Includes the values, up to 8 MiB per page.'),
+      booleanQueryParameter('includeTtl', 'Includes the remaining TTL of each key that has one.'),
+      booleanQueryParameter('count', 'Returns only the number of keys.'),
       queryParameter('consistency', 'With `eventual`, any replica may respond.', consistencySchema),
-      requestId,
+      requestIdParameter,
     ],
     responses: { '200': { description: 'The page.', content: json('KeyList') }, ...readErrorCodes },
   },
@@ -88,9 +88,9 @@ export const listOperations = {
     summary: 'Deletes the keys in a range, for up to about five seconds per request',
     parameters: [
       ...range,
-      flagParameter('all', 'Required to delete all keys.'),
-      flagParameter('dryRun', 'Returns the number of keys as `count`, without deleting them.'),
-      requestId,
+      booleanQueryParameter('all', 'Required to delete all keys.'),
+      booleanQueryParameter('dryRun', 'Returns the number of keys as `count`, without deleting them.'),
+      requestIdParameter,
     ],
     responses: {
       '200': {
@@ -111,12 +111,12 @@ export const historyOperations = {
       keyQueryParameter,
       queryParameter('limit', 'The maximum number of versions per page.', { ...pageLimit, default: 100 }),
       queryParameter('after', 'Continues after the previous page.', {
-        ...text,
+        ...stringSchema,
         pattern: '^[1-9][0-9]{0,14}$',
       }),
-      flagParameter('values', 'Includes the values.'),
-      flagParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.'),
-      requestId,
+      booleanQueryParameter('values', 'Includes the values.'),
+      booleanQueryParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.'),
+      requestIdParameter,
     ],
     responses: { '200': { description: 'The versions.', content: json('History') }, ...readErrorCodes },
   },
@@ -128,14 +128,14 @@ export const exportOperations = {
     summary: 'Exports the keys of a range with their values and expiry times',
     parameters: [
       ...range,
-      flagParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.'),
+      booleanQueryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.'),
       queryParameter(
         'limit',
         'Returns one page of at most this many keys as JSON, instead of a stream.',
         pageLimit,
       ),
       queryParameter('after', 'Starts after this key.', keySchema),
-      requestId,
+      requestIdParameter,
     ],
     responses: {
       '200': {
@@ -152,12 +152,12 @@ export const transactionOperations = {
   post: {
     operationId: 'transact',
     summary: 'Executes an atomic transaction on keys that share a {tag}',
-    parameters: [idempotencyKey, requestId],
+    parameters: [idempotencyKeyParameter, requestIdParameter],
     requestBody: { required: true, content: json('Transaction') },
     responses: {
       '200': {
         description: 'The transaction was committed.',
-        headers: replayHeaders,
+        headers: idempotentReplayHeaders,
         content: json('TransactionResult'),
       },
       ...writeErrorCodes,
@@ -173,8 +173,8 @@ export const transactionOperations = {
   },
 };
 
-const watchedPrefixes = { ...array(prefixSchema), maxItems: 64 };
-const cursor = { ...text, pattern: '^[0-9]+[.][A-Za-z0-9_-]+$' };
+const watchedPrefixes = { ...arraySchema(prefixSchema), maxItems: 64 };
+const cursor = { ...stringSchema, pattern: '^[0-9]+[.][A-Za-z0-9_-]+$' };
 
 export const watchOperations = {
   get: {
@@ -182,12 +182,12 @@ export const watchOperations = {
     summary: 'Watches keys for committed changes',
     parameters: [
       queryParameter('key', 'A key to watch; up to 64 keys and prefixes.', {
-        ...array(keySchema),
+        ...arraySchema(keySchema),
         maxItems: 64,
       }),
       queryParameter('prefix', 'A prefix to watch. An empty prefix selects all keys.', watchedPrefixes),
-      flagParameter('values', 'Includes the values.'),
-      flagParameter(
+      booleanQueryParameter('values', 'Includes the values.'),
+      booleanQueryParameter(
         'initial',
         'Sends the existing keys first, followed by `synced`. Cannot be combined with `wait`.',
       ),
@@ -197,13 +197,13 @@ export const watchOperations = {
         'Last-Event-ID',
         'The last `id` of an interrupted stream. Takes precedence over `since`.',
       ),
-      requestId,
+      requestIdParameter,
     ],
     responses: {
       '200': {
         description:
           'Server-sent events `put`, `delete`, `synced`, `reset` and `gap`. With `wait`, a JSON response.',
-        content: { 'text/event-stream': { schema: text }, ...json('Changes') },
+        content: { 'text/event-stream': { schema: stringSchema }, ...json('Changes') },
       },
       ...readErrorCodes,
       ...errorResponses('history-compacted'),
@@ -215,19 +215,19 @@ const importOperation = (operationId: string) => ({
   operationId,
   summary: 'Imports keys from an export file',
   parameters: [
-    flagParameter('partial', 'Accepts a file without a trailer.'),
+    booleanQueryParameter('partial', 'Accepts a file without a trailer.'),
     queryParameter(
       'onConflict',
       'Compares each row with the current value. `skip` writes only absent keys; `overwrite` also replaces different values.',
-      oneOf('skip', 'overwrite'),
+      oneOfSchema('skip', 'overwrite'),
     ),
-    flagParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.'),
+    booleanQueryParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.'),
     queryParameter(
       'missingOwner',
       'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
-      oneOf('report'),
+      oneOfSchema('report'),
     ),
-    idempotencyKey,
+    idempotencyKeyParameter,
   ],
   requestBody: { required: true, content: lines },
   responses: {

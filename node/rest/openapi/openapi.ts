@@ -6,8 +6,8 @@ import type { ErrorCode } from '../../../core/errors.js';
 import { dataRoutes } from '../data-routes.js';
 import { importOperations } from './multi-key-operations.js';
 import { keyPathParameter, errorResponses, keyQueryParameter } from './components.js';
-import { schemas } from './schemas.js';
-import { json, count, text } from './schema-builders.js';
+import { componentSchemas } from './schemas.js';
+import { json, nonNegativeIntSchema, stringSchema } from './schema-builders.js';
 
 function statusOperation(operationId: string, summary: string, schema: string, ...codes: ErrorCode[]) {
   const responses = {
@@ -40,7 +40,7 @@ const activity = {
       name: 'since',
       in: 'query',
       description: 'The first time slot to return. By default, all retained slots are returned.',
-      schema: count,
+      schema: nonNegativeIntSchema,
     },
   ],
 };
@@ -107,7 +107,7 @@ export const openApiDocument = {
         operationId: 'getMetrics',
         summary: 'Returns Prometheus metrics',
         responses: {
-          '200': { description: 'The Prometheus text format.', content: { 'text/plain': { schema: text } } },
+          '200': { description: 'The Prometheus text format.', content: { 'text/plain': { schema: stringSchema } } },
           ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal'),
         },
       },
@@ -125,7 +125,7 @@ export const openApiDocument = {
     '/': statusOperation('getIndex', 'Lists the main endpoints', 'Index'),
   }),
   components: {
-    schemas,
+    schemas: componentSchemas,
     securitySchemes: {
       token: {
         type: 'http',

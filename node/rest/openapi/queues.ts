@@ -1,16 +1,16 @@
 /** The OpenAPI definitions of the job queue routes, `/v1/claim` and `/v1/redrive`. */
 import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
-import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
+import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
 import { hashTagKeyPattern } from '../../service/write-fields.js';
 import {
-  idempotencyKey,
+  idempotencyKeyParameter,
   errorResponses,
   queryParameter,
-  requestId,
+  requestIdParameter,
   writeErrorCodes,
   waitParameter,
   writeHeaders,
-  waitHeaders,
+  waitedSecondsHeaders,
 } from './components.js';
 import { json, keySchema } from './schema-builders.js';
 
@@ -34,7 +34,7 @@ export const claimOperations = {
       queryParameter('maxAttempts', 'Failed attempts after which the job is dead-lettered; 0 for no limit.', {
         type: 'integer',
         minimum: 0,
-        maximum: maxAttemptsLimit,
+        maximum: maxAllowedJobAttempts,
         default: defaultRetryPolicy.maxAttempts,
       }),
       queryParameter(
@@ -47,16 +47,16 @@ export const claimOperations = {
         'Maximum backoff in seconds. Defaults to 900, or to `retryAfter` if that is larger.',
         seconds,
       ),
-      idempotencyKey,
-      requestId,
+      idempotencyKeyParameter,
+      requestIdParameter,
     ],
     responses: {
       '200': {
         description: 'The job. `DELETE` with its version in `If-Match` completes it.',
-        headers: { ...writeHeaders, ...waitHeaders },
+        headers: { ...writeHeaders, ...waitedSecondsHeaders },
         content: json('ClaimResult'),
       },
-      '204': { description: 'No job is available.', headers: waitHeaders },
+      '204': { description: 'No job is available.', headers: waitedSecondsHeaders },
       ...writeErrorCodes,
       ...errorResponses('upgrade-not-finalized', 'ttl-expired'),
     },
@@ -75,8 +75,8 @@ export const redriveOperations = {
         }),
         required: true,
       },
-      idempotencyKey,
-      requestId,
+      idempotencyKeyParameter,
+      requestIdParameter,
     ],
     responses: {
       '200': {

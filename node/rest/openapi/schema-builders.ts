@@ -3,47 +3,47 @@ import { keyBytesUpperBound } from '../../../core/limits.js';
 import { ttlSecondsMax } from '../../service/write.js';
 
 /** Schema of a 64-bit integer. 32 bits are not enough for replication epochs and byte counts. */
-export const integer = { type: 'integer', format: 'int64' } as const;
-export const count = { ...integer, minimum: 0 } as const;
-export const text = { type: 'string' } as const;
-export const version = { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' } as const;
+export const int64Schema = { type: 'integer', format: 'int64' } as const;
+export const nonNegativeIntSchema = { ...int64Schema, minimum: 0 } as const;
+export const stringSchema = { type: 'string' } as const;
+export const keyVersionSchema = { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' } as const;
 
-export const safeInteger = { ...integer, minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER };
-export const ttlSeconds = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
+export const safeIntegerSchema = { ...int64Schema, minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER };
+export const ttlSecondsSchema = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
 /**
  * Schema of a key prefix or a range bound. `maxLength` counts characters but the server counts bytes, so it
  * can reject a shorter non-ASCII string.
  */
-export const prefixSchema = { ...text, maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' } as const;
+export const prefixSchema = { ...stringSchema, maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' } as const;
 export const keySchema = { ...prefixSchema, minLength: 1 } as const;
 
 /**
  * Returns an object schema that allows additional properties, because a later release may add some. A
  * property is required unless its name in `fields` ends in `?`.
  */
-export function object(fields: Record<string, object>, description?: string) {
+export function objectSchema(fields: Record<string, object>, description?: string) {
   const entries = Object.entries(fields).map(([name, schema]) => [name.replace('?', ''), schema] as const);
   const required = Object.keys(fields).filter((name) => !name.endsWith('?'));
-  return described({ type: 'object', properties: Object.fromEntries(entries), required }, description);
+  return describeSchema({ type: 'object', properties: Object.fromEntries(entries), required }, description);
 }
 
 /** Returns the schema of an array whose elements match `items`. */
-export function array(items: object, description?: string) {
-  return described({ type: 'array', items }, description);
+export function arraySchema(items: object, description?: string) {
+  return describeSchema({ type: 'array', items }, description);
 }
 
 /** Returns the schema of a boolean. */
-export function boolean(description?: string) {
-  return described({ type: 'boolean' }, description);
+export function booleanSchema(description?: string) {
+  return describeSchema({ type: 'boolean' }, description);
 }
 
 /** Adds a description to a schema, unless `description` is undefined. */
-export function described<Schema extends object>(schema: Schema, description: string | undefined): Schema {
+export function describeSchema<Schema extends object>(schema: Schema, description: string | undefined): Schema {
   return description === undefined ? schema : { ...schema, description };
 }
 
 /** Returns the schema of a string with a fixed set of values. */
-export function oneOf(...values: string[]) {
+export function oneOfSchema(...values: string[]) {
   return { type: 'string', enum: values };
 }
 

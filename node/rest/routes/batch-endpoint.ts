@@ -11,27 +11,27 @@ import {
   type BatchItemResult,
   type BatchResult,
 } from '../../service/operations/batch.js';
-import { remainingTtlSeconds, notAppliedError, storedValueFields } from '../../service/json-fields.js';
+import { remainingTtlSeconds, notAppliedError, storedValueToJson } from '../../service/json-fields.js';
 import { formatVersion } from '../../service/versions.js';
-import type { Endpoint, RespondCallback, DataServices } from '../endpoint.js';
+import type { Endpoint, RespondCallback, EndpointDependencies } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
-import { preconditionFailureMessages, lockLostMessage, errorCodes } from './kv-response.js';
+import { preconditionFailureMessages, lockLostMessage, errorCodeByReason } from './kv-response.js';
 import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
 import { jsonResponse } from './transaction-response.js';
 import * as z from 'zod';
-import { boundedArray, operationUnion, validateJson } from '../../service/json-validation.js';
-import { withCurrentNames } from '../../service/legacy-names.js';
+import { boundedArraySchema, operationUnionSchema, validateJson } from '../../service/json-validation.js';
+import { renameLegacyJsonFields } from '../../service/legacy-names.js';
 import { createGetCommand } from '../../service/operations/get.js';
 import {
   deleteSchema,
-  ifMatchField,
-  keyField,
+  ifMatchFieldSchema,
+  keyFieldSchema,
   putSchema,
-  toDelete,
+  rowToDelete,
   parseKeyField,
-  toPut,
-  ttlField,
+  rowToPut,
+  ttlFieldSchema,
 } from '../../service/write-fields.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
@@ -45,7 +45,7 @@ export class BatchEndpoint implements Endpoint<BatchRequest> {
   readonly executesCommands = true;
   readonly bodyBytesMax = batchBytesMax;
 
-  constructor(private readonly services: DataServices) {}
+  constructor(private readonly services: EndpointDependencies) {}
 
   bodyTooLarge(): KvorumError {
     return notAppliedError('body-too-large', `a batch is at most ${batchBytesMax} bytes long`);
@@ -81,7 +81,7 @@ function batchResponse(_command: BatchCommand, result: BatchResult): HttpRespons
 function itemJson(result: BatchItemResult): ItemJson {
   switch (result.type) {
     case 'found':
-      return { status: 200, ...storedValueFields(result.row, result.row.version) };
+      return { status: 200, ...storedValueToJson(result.row, result.row.version) };
     case 'applied':
       return {
         status: result.created ? 201 : 200,
@@ -105,7 +105,7 @@ function itemJson(result: BatchItemResult): ItemJson {
     case 'lockLost':
       return failed('ttl-expired', lockLostMessage);
     case 'notApplied':
-      return failed(errorCodes[result.reason], result.detail);
+      return failed(errorCodeByReason[result.reason], result.detail);
     case 'unknown':
       return failed('outcome-unknown', result.reason);
   }
@@ -125,14 +125,14 @@ function overallStatus(results: readonly ItemJson[]): number {
   return results.find(({ status }) => status === 429 || status >= 500)?.status ?? 200;
 }
 
-const operation = operationUnion([
-  z.strictObject({ op: z.literal('get'), key: keyField }),
+const operation = operationUnionSchema([
+  z.strictObject({ op: z.literal('get'), key: keyFieldSchema }),
   putSchema({ op: z.literal('put') }),
   deleteSchema({ op: z.literal('delete') }),
-  z.strictObject({ op: z.literal('renew'), key: keyField, ttl: ttlField, ifMatch: ifMatchField }),
+  z.strictObject({ op: z.literal('renew'), key: keyFieldSchema, ttl: ttlFieldSchema, ifMatch: ifMatchFieldSchema }),
 ]);
 
-export const batchSchema = boundedArray(z.preprocess(withCurrentNames, operation), batchItemsMax).describe(
+export const batchSchema = boundedArraySchema(z.preprocess(renameLegacyJsonFields, operation), batchItemsMax).describe(
   'The operations are independent. Those on one key are performed in order.',
 );
 
@@ -167,9 +167,9 @@ function toItem(
     case 'get':
       return createGetCommand(parseKeyField(row.key, where));
     case 'put':
-      return Object.assign(toPut(row, where, limits), { idempotencyKey, waitMs: null });
+      return Object.assign(rowToPut(row, where, limits), { idempotencyKey, waitMs: null });
     case 'delete':
-      return Object.assign(toDelete(row, where), { idempotencyKey });
+      return Object.assign(rowToDelete(row, where), { idempotencyKey });
     case 'renew': {
       const version = row.ifMatch?.[0] ?? null;
       const key = parseKeyField(row.key, where);

@@ -7,7 +7,7 @@ import { Buffer } from 'node:buffer';
 import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import type { Clock } from '../../ports.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
-import { commandEndpoint, type DataServices } from '../endpoint.js';
+import { defineCommandEndpoint, type EndpointDependencies } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { parseListQuery, rangeParameters } from './range-request.js';
@@ -25,7 +25,7 @@ interface ExportRequest extends ExportCommand {
   isPaged: boolean;
 }
 
-export const exportEndpoint = commandEndpoint(parseExportRequest, exportResponse);
+export const exportEndpoint = defineCommandEndpoint(parseExportRequest, exportResponse);
 
 function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportRequest {
   const parameters = parseQuery(target.query, exportParameters);
@@ -41,7 +41,7 @@ function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportReq
 function exportResponse(
   { isPaged }: ExportRequest,
   page: ExportResult,
-  { clock }: DataServices,
+  { clock }: EndpointDependencies,
 ): HttpResponse {
   if (page.type !== 'found') return formatRangeFailure(page);
   const { rows, omitted, after } = page;

@@ -2,34 +2,34 @@
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import type { HistoricalVersion } from '../../../core/protocol/messages/history-message.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
-import type { HistoryCommand, VersionsResult } from '../../service/operations/history.js';
-import { commandEndpoint } from '../endpoint.js';
+import type { HistoryCommand, VersionHistoryResult } from '../../service/operations/history.js';
+import { defineCommandEndpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseRequestKey, parseQuery, type PathAndQuery } from '../key-path.js';
 import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
-import { valueFields } from '../../../platform/value-fields.js';
-import { malformedQuery } from '../../service/write.js';
+import { toJsonValueFields } from '../../../platform/value-fields.js';
+import { malformedQueryError } from '../../service/write.js';
 import { parseBooleanParameter } from '../request-fields.js';
-import { contentTypeField, decodeKey } from '../../service/json-fields.js';
+import { contentTypeToJson, decodeKey } from '../../service/json-fields.js';
 
 const defaultLimit = 100;
 const limitMax = 1_000;
 
-export const historyEndpoint = commandEndpoint(parseHistoryRequest, historyResponse);
+export const historyEndpoint = defineCommandEndpoint(parseHistoryRequest, historyResponse);
 
 function parseHistoryRequest(_head: RequestHead, { path, query }: PathAndQuery): HistoryCommand {
   const parameters = parseQuery(query, ['key', 'limit', 'after', 'values', 'includeTtl']);
   const key = parseRequestKey(path, parameters, keyBytesUpperBound, `${path}/`);
   const limit = parsePositiveInteger(parameters, 'limit') ?? defaultLimit;
-  if (limit > limitMax) throw malformedQuery(`limit must be at most ${limitMax}`);
+  if (limit > limitMax) throw malformedQueryError(`limit must be at most ${limitMax}`);
   const throughSeq = parsePositiveInteger(parameters, 'after') ?? 0;
   const hasValues = parseBooleanParameter(parameters, 'values');
   const includeTtl = parseBooleanParameter(parameters, 'includeTtl');
   return { type: 'history', query: { key, version: null, throughSeq, limit, hasValues }, includeTtl };
 }
 
-function historyResponse({ query }: HistoryCommand, result: VersionsResult): HttpResponse {
+function historyResponse({ query }: HistoryCommand, result: VersionHistoryResult): HttpResponse {
   if (result.type === 'notApplied') return formatRangeFailure(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
@@ -44,7 +44,7 @@ function rowOf(change: HistoricalVersion, hasValue: boolean): object {
   const { isDelete, created, contentType, valueBytes, value } = change;
   const version = formatVersion(change.version);
   if (isDelete) return { version, deleted: true };
-  const content = { ...contentTypeField(contentType), ...(hasValue ? valueFields(value) : {}) };
+  const content = { ...contentTypeToJson(contentType), ...(hasValue ? toJsonValueFields(value) : {}) };
   return { version, ...(created ? { created } : {}), bytes: valueBytes, ...content };
 }
 
@@ -52,5 +52,5 @@ function parsePositiveInteger(parameters: ReadonlyMap<string, string>, name: str
   const text = parameters.get(name);
   if (text === undefined) return null;
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
-  throw malformedQuery(`${name} must be a positive integer`);
+  throw malformedQueryError(`${name} must be a positive integer`);
 }

@@ -1,7 +1,7 @@
 /** `/v1/kv`: requests for one key. */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { operationFor } from '../../service/commands.js';
+import { operationForCommand } from '../../service/commands.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { Endpoint, RespondCallback } from '../endpoint.js';
@@ -34,7 +34,7 @@ export class KvEndpoint implements Endpoint<KeyCommand> {
   accept(head: RequestHead, target: PathAndQuery): KeyCommand {
     const command = parseKeyCommand(head, target, this.limits);
     // Rejects an invalid request before its value is uploaded.
-    operationFor(command).validate?.(command, null);
+    operationForCommand(command).validate?.(command, null);
     return command;
   }
 

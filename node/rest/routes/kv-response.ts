@@ -1,6 +1,6 @@
 /** Formats the results of single-key commands as HTTP responses. */
 import type { ErrorCode } from '../../../core/errors.js';
-import type { NotApplied, NotAppliedReason, Version } from '../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome, NotAppliedReason, Version } from '../../../core/protocol/model/operation.js';
 import { toAsciiJson, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { DeleteCommand } from '../../service/operations/delete.js';
 import type { GetVersionCommand, GetVersionResult } from '../../service/operations/get-version.js';
@@ -17,7 +17,7 @@ type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?:
 const plainKey = /^[!$&-[\]-~]+$/;
 
 /** The error code for each reason for which the store does not apply a request. */
-export const errorCodes: Record<NotAppliedReason, ErrorCode> = {
+export const errorCodeByReason: Record<NotAppliedReason, ErrorCode> = {
   moved: 'unavailable',
   unavailable: 'unavailable',
   moving: 'partition-moving',
@@ -48,17 +48,17 @@ const valueHeaders =
   'X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n' +
   'Cross-Origin-Resource-Policy: same-origin\r\nCache-Control: no-cache\r\n';
 
-function notAppliedResponse(outcome: NotApplied, what: string): HttpResponse {
-  return problemResponse(errorCodes[outcome.reason], `${what}: ${outcome.detail}`);
+function notAppliedResponse(outcome: NotAppliedOutcome, what: string): HttpResponse {
+  return problemResponse(errorCodeByReason[outcome.reason], `${what}: ${outcome.detail}`);
 }
 
 /** Returns the `ETag` header for a version; no header if `version` is null. */
-export function tagHeaders(version: Version | null): string[] {
+export function etagHeaders(version: Version | null): string[] {
   return version === null ? [] : ['ETag', `"${formatVersion(version)}"`];
 }
 
 /** Adds the `Kvorum-Waited-Seconds` header, which tells the client how long its blocking request waited. */
-export function withWaitedHeader(response: HttpResponse, waitedMs: number | undefined): HttpResponse {
+export function withWaitedSecondsHeader(response: HttpResponse, waitedMs: number | undefined): HttpResponse {
   if (waitedMs !== undefined)
     response.headers.push('Kvorum-Waited-Seconds', (Math.floor(waitedMs) / 1_000).toFixed(3));
   return response;
@@ -66,10 +66,10 @@ export function withWaitedHeader(response: HttpResponse, waitedMs: number | unde
 
 /** Formats the result of a put, delete or renewal. */
 export function formatWriteResponse(command: WriteCommand, result: PutResult): HttpResponse {
-  if (result.type !== 'applied') return withWaitedHeader(writeFailure(result), result.waitedMs);
+  if (result.type !== 'applied') return withWaitedSecondsHeader(writeFailure(result), result.waitedMs);
   return command.type === 'delete'
     ? deleteResponse(result)
-    : withWaitedHeader(appliedWriteResponse(command.key, result, command.encodedKey), result.waitedMs);
+    : withWaitedSecondsHeader(appliedWriteResponse(command.key, result, command.encodedKey), result.waitedMs);
 }
 
 function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResponse {
@@ -79,7 +79,7 @@ function writeFailure(result: Exclude<PutResult, { type: 'applied' }>): HttpResp
       const state = current === null ? 'it does not exist' : `its version is "${formatVersion(current)}"`;
       const unmet = `the key does not meet the condition; ${state}`;
       const reason = cause === undefined ? unmet : preconditionFailureMessages[cause];
-      return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`, tagHeaders(current));
+      return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`, etagHeaders(current));
     }
     case 'absent':
       return problemResponse('key-not-found', 'Nothing was applied: the key does not exist.');
@@ -132,7 +132,7 @@ function deleteResponse(result: AppliedWrite): HttpResponse {
 
 /** Formats the result of a read. */
 export function formatGetResponse(_command: unknown, result: GetResult): HttpResponse {
-  return withWaitedHeader(readResponse(result), result.waitedMs);
+  return withWaitedSecondsHeader(readResponse(result), result.waitedMs);
 }
 
 /** Formats the result of a read of an earlier version. */
@@ -156,7 +156,7 @@ function readResponse(result: ReadResult): HttpResponse {
     return { status: 200, headers, fields, body: value, bodyBytes: result.valueBytes };
   }
   if (result.type === 'missing') return problemResponse('key-not-found', 'The key does not exist.', headers);
-  headers.unshift(...tagHeaders(result.current));
+  headers.unshift(...etagHeaders(result.current));
   if (result.type === 'notModified') return { status: 304, headers, body: '' };
   return problemResponse('precondition-failed', 'The version of the key does not match If-Match.', headers);
 }

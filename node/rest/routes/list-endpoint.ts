@@ -6,11 +6,11 @@ import type { DeleteRangeResult } from '../../service/operations/delete-range.js
 import type { Endpoint, RespondCallback } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
-import { errorCodes } from './kv-response.js';
+import { errorCodeByReason } from './kv-response.js';
 import { rejectConditionalHeaders } from '../request-fields.js';
 import {
   parseRangeDelete,
-  deletionParameters,
+  rangeDeleteParameters,
   parseListCommand,
   listParameters,
   type RangeCommand,
@@ -26,7 +26,7 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
   accept(head: RequestHead, { query }: PathAndQuery): RangeCommand {
     if (head.method !== 'DELETE') return parseListCommand(parseQuery(query, listParameters));
     rejectConditionalHeaders(head);
-    return parseRangeDelete(parseQuery(query, deletionParameters));
+    return parseRangeDelete(parseQuery(query, rangeDeleteParameters));
   }
 
   perform(command: RangeCommand, caller: Caller, respond: RespondCallback): void {
@@ -40,7 +40,7 @@ function deleteRangeResponse(_command: unknown, result: DeleteRangeResult): Http
     return rangeJsonResponse({ deleted: result.deleted, complete: result.complete });
   const { failure } = result;
   if (failure.type === 'notApplied')
-    return problemResponse(errorCodes[failure.reason], `Nothing was deleted: ${failure.detail}.`);
+    return problemResponse(errorCodeByReason[failure.reason], `Nothing was deleted: ${failure.detail}.`);
   const detail = `Some keys may have been deleted: ${failure.reason}. Retry the request.`;
   return problemResponse('outcome-unknown', detail);
 }

@@ -3,16 +3,16 @@ import { Buffer } from 'node:buffer';
 import { claimSecondsMax } from '../../../core/protocol/model/queue.js';
 import {
   defaultRetryPolicy,
-  maxAttemptsLimit,
+  maxAllowedJobAttempts,
   type RetryPolicy,
 } from '../../../core/protocol/model/retry-policy.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
-import { checkQueueName, malformedQuery, toDelayMs, toTtlMs } from '../../service/write.js';
-import { bodyTooLargeError, commandEndpoint } from '../endpoint.js';
+import { checkQueueName, malformedQueryError, toDelayMs, toTtlMs } from '../../service/write.js';
+import { bodyTooLargeError, defineCommandEndpoint } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, validateKey, type PathAndQuery } from '../key-path.js';
-import { appliedWriteResponse, withWaitedHeader, tagHeaders } from './kv-response.js';
+import { appliedWriteResponse, withWaitedSecondsHeader, etagHeaders } from './kv-response.js';
 import {
   checkIdempotencyKey,
   parseDecimal,
@@ -21,20 +21,20 @@ import {
 } from '../request-fields.js';
 import {
   jsonResponse,
-  rejectionResponse,
-  replayedHeaders,
+  formatTransactionFailure,
+  idempotencyHeadersFor,
   transactionRowToJson,
 } from './transaction-response.js';
 import { keyBytesUpperBound } from '../../../core/limits.js';
-import { redrive, type RedriveCommand, type RedriveResult } from '../../service/operations/redrive.js';
+import { redriveJobsOperation, type RedriveCommand, type RedriveResult } from '../../service/operations/redrive.js';
 
 const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'maxRetryAfter'];
 const claimLostMessage =
   'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.';
 
 /** `/v1/claim`: delivers the first available job of a queue. */
-export const claimEndpoint = commandEndpoint(parseClaimRequest, (command, result) =>
-  withWaitedHeader(claimResponse(command, result), result.waitedMs),
+export const claimEndpoint = defineCommandEndpoint(parseClaimRequest, (command, result) =>
+  withWaitedSecondsHeader(claimResponse(command, result), result.waitedMs),
 );
 
 function parseClaimRequest(head: RequestHead, { query }: PathAndQuery): ClaimCommand {
@@ -45,7 +45,7 @@ function parseClaimRequest(head: RequestHead, { query }: PathAndQuery): ClaimCom
   checkQueueName(queue, 'prefix', null);
   const ttl = parseDecimal(parameters.get('ttl') ?? '30');
   if (!(ttl > 0 && ttl <= claimSecondsMax))
-    throw malformedQuery(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);
+    throw malformedQueryError(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);
   return {
     type: 'claim',
     queue,
@@ -62,8 +62,8 @@ function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
     return text === undefined ? undefined : toDelayMs(parseDecimal(text), claimSecondsMax, name);
   };
   const attempts = parameters.get('maxAttempts') ?? String(defaultRetryPolicy.maxAttempts);
-  if (!/^\d+$/.test(attempts) || Number(attempts) > maxAttemptsLimit)
-    throw malformedQuery(`maxAttempts must be an integer from 0 (no limit) to ${maxAttemptsLimit}`);
+  if (!/^\d+$/.test(attempts) || Number(attempts) > maxAllowedJobAttempts)
+    throw malformedQueryError(`maxAttempts must be an integer from 0 (no limit) to ${maxAllowedJobAttempts}`);
   const retryAfterMs = delayMs('retryAfter') ?? defaultRetryPolicy.retryAfterMs;
   const maxRetryAfterMs =
     delayMs('maxRetryAfter') ?? Math.max(defaultRetryPolicy.maxRetryAfterMs, retryAfterMs);
@@ -73,14 +73,14 @@ function parsePolicy(parameters: ReadonlyMap<string, string>): RetryPolicy {
 function claimResponse({ ttlMs }: ClaimCommand, result: ClaimResult): HttpResponse {
   if (result.type === 'empty') return { status: 204, headers: [], body: '' };
   if (result.type === 'claimLost') return problemResponse('ttl-expired', claimLostMessage);
-  if (result.type !== 'applied') return rejectionResponse(result);
+  if (result.type !== 'applied') return formatTransactionFailure(result);
   const { job, attempt, version } = result;
-  const headers = [...tagHeaders(version), ...replayedHeaders(result)];
+  const headers = [...etagHeaders(version), ...idempotencyHeadersFor(result)];
   return jsonResponse(200, { ...transactionRowToJson(job), claimExpiresIn: ttlMs / 1_000, attempt }, headers);
 }
 
 /** `/v1/redrive`: moves a dead-lettered job back to its queue. */
-export const redriveEndpoint = commandEndpoint(parseRedriveRequest, redriveResponse);
+export const redriveEndpoint = defineCommandEndpoint(parseRedriveRequest, redriveResponse);
 
 function parseRedriveRequest(head: RequestHead, { query }: PathAndQuery): RedriveCommand {
   const key = validateKey(Buffer.from(parseQuery(query, ['key']).get('key') ?? ''), keyBytesUpperBound);
@@ -89,7 +89,7 @@ function parseRedriveRequest(head: RequestHead, { query }: PathAndQuery): Redriv
   const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
   const command = { type: 'redrive', key, idempotencyKey } as const;
   // The permissions are checked next, and are defined only for a valid key.
-  redrive.validate?.(command, null);
+  redriveJobsOperation.validate?.(command, null);
   return command;
 }
 
@@ -97,7 +97,7 @@ function redriveResponse(_command: unknown, result: RedriveResult): HttpResponse
   if (result.type === 'applied') return appliedWriteResponse(result.job, result);
   if (result.type === 'absent')
     return problemResponse('key-not-found', 'Nothing was applied: the dead-lettered job does not exist.');
-  if (result.type !== 'blocked') return rejectionResponse(result);
+  if (result.type !== 'blocked') return formatTransactionFailure(result);
   const reason = "the job's original key is in use, or the job is a dependent key or an owner";
   return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`);
 }

@@ -2,20 +2,20 @@
 import { Buffer } from 'node:buffer';
 import {
   commonPrefix,
-  endOfPrefix,
+  prefixUpperBound,
   minDataKey,
-  positionAfterKey,
+  rangeBoundAfterKey,
   keyspaceEnd,
-  remainingRange,
+  unreadKeyRange,
   rangeOfPrefix,
   type KeyRange,
 } from '../../../core/protocol/model/key-range.js';
 import { keyBytesUpperBound } from '../../../core/limits.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
-import { delimiterBytesMax } from '../../../core/protocol/messages/range-read.js';
+import { maxDelimiterBytes } from '../../../core/protocol/messages/range-read.js';
 import type { DeleteRangeCommand } from '../../service/operations/delete-range.js';
-import { pageBytesMax, rangeQuery, type ListCommand } from '../../service/operations/list.js';
-import { malformedQuery } from '../../service/write.js';
+import { pageBytesMax, buildRangeQuery, type ListCommand } from '../../service/operations/list.js';
+import { malformedQueryError } from '../../service/write.js';
 import { parseBooleanParameter, parseConsistency } from '../request-fields.js';
 
 type Parameters = ReadonlyMap<string, string>;
@@ -27,7 +27,7 @@ export const listParameters = [
   ...['after', 'limit', 'reverse', 'delimiter', 'values', 'count', 'consistency', 'includeTtl'],
 ];
 
-export const deletionParameters = [...rangeParameters, 'all', 'dryRun'];
+export const rangeDeleteParameters = [...rangeParameters, 'all', 'dryRun'];
 
 export type RangeCommand = ListCommand | DeleteRangeCommand;
 
@@ -39,12 +39,12 @@ function parseRange(parameters: Parameters): { range: KeyRange; prefix: Uint8Arr
   const start = parseBytes(parameters, 'start');
   const end = parseBytes(parameters, 'end');
   if (prefix !== null) {
-    if (start !== null || end !== null) throw malformedQuery('prefix cannot be combined with start or end');
+    if (start !== null || end !== null) throw malformedQueryError('prefix cannot be combined with start or end');
     return { range: rangeOfPrefix(prefix), prefix };
   }
   const range = { start: start === null || start.length === 0 ? minDataKey : start, end };
   if (end !== null && Buffer.compare(range.start, end) >= 0)
-    throw malformedQuery('start must sort before end');
+    throw malformedQueryError('start must sort before end');
   return { range, prefix: commonPrefix(range) };
 }
 
@@ -56,12 +56,12 @@ export function parseListCommand(parameters: Parameters): ListCommand {
 export function parseListQuery(parameters: Parameters): RangeQuery {
   const { range, prefix } = parseRange(parameters);
   const isReverse = parseBooleanParameter(parameters, 'reverse');
-  const delimiter = parseBytes(parameters, 'delimiter', delimiterBytesMax) ?? noBytes;
+  const delimiter = parseBytes(parameters, 'delimiter', maxDelimiterBytes) ?? noBytes;
   if (parameters.has('delimiter') && delimiter.length === 0)
-    throw malformedQuery('delimiter must not be empty');
+    throw malformedQueryError('delimiter must not be empty');
   const isCount = parseBooleanParameter(parameters, 'count');
   if (isCount && [...parameters.keys()].some((name) => pageOnlyParameters.has(name)))
-    throw malformedQuery(`count cannot be combined with ${[...pageOnlyParameters].join(', ')}`);
+    throw malformedQueryError(`count cannot be combined with ${[...pageOnlyParameters].join(', ')}`);
   const consistency = parseConsistency(parameters);
   // The delimiter applies after an explicit `prefix` only. With `start` and `end`, it applies to the entire
   // key.
@@ -79,10 +79,10 @@ export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = parseRange(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
   const isConfirmed = parseBooleanParameter(parameters, 'all');
-  if (isAll && !isConfirmed) throw malformedQuery('this would delete every key; specify all=true to confirm');
-  if (!isAll && isConfirmed) throw malformedQuery('all cannot be combined with a range');
+  if (isAll && !isConfirmed) throw malformedQueryError('this would delete every key; specify all=true to confirm');
+  if (!isAll && isConfirmed) throw malformedQueryError('all cannot be combined with a range');
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
-  return { type: 'list', query: rangeQuery(range, maxRowsPerPage, 'count'), includeTtl: false };
+  return { type: 'list', query: buildRangeQuery(range, maxRowsPerPage, 'count'), includeTtl: false };
 }
 
 const pageOnlyParameters = new Set(['after', 'limit', 'reverse', 'delimiter', 'values']);
@@ -100,20 +100,20 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
     delimiter.length > 0 &&
     after.length > prefix.length &&
     Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
-  const resumeAt = isCommonPrefix ? (endOfPrefix(after) ?? keyspaceEnd) : positionAfterKey(after);
+  const resumeAt = isCommonPrefix ? (prefixUpperBound(after) ?? keyspaceEnd) : rangeBoundAfterKey(after);
   // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
     Buffer.compare(resumeAt, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
-  if (!inRange) throw malformedQuery('after is outside the range; pass nextAfter of the previous page');
-  return { ...query, range: remainingRange(range, isReverse ? after : resumeAt, isReverse) };
+  if (!inRange) throw malformedQueryError('after is outside the range; pass nextAfter of the previous page');
+  return { ...query, range: unreadKeyRange(range, isReverse ? after : resumeAt, isReverse) };
 }
 
 function parseBytes(parameters: Parameters, name: string, bytesMax = keyBytesUpperBound): Buffer | null {
   const text = parameters.get(name);
   if (text === undefined) return null;
   const bytes = Buffer.from(text);
-  if (bytes.length > bytesMax) throw malformedQuery(`${name} must be at most ${bytesMax} bytes long`);
-  if (bytes.includes(0)) throw malformedQuery(`${name} contains a zero byte`);
+  if (bytes.length > bytesMax) throw malformedQueryError(`${name} must be at most ${bytesMax} bytes long`);
+  if (bytes.includes(0)) throw malformedQueryError(`${name} contains a zero byte`);
   return bytes;
 }
 
@@ -121,6 +121,6 @@ function parseLimit(parameters: Parameters): number {
   const text = parameters.get('limit') ?? String(maxRowsPerPage);
   const limit = /^\d{1,4}$/.test(text) ? Number(text) : 0;
   if (limit < 1 || limit > maxRowsPerPage)
-    throw malformedQuery(`limit must be an integer from 1 to ${maxRowsPerPage}`);
+    throw malformedQueryError(`limit must be an integer from 1 to ${maxRowsPerPage}`);
   return limit;
 }

@@ -2,16 +2,16 @@
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import { formatVersion } from '../../service/versions.js';
-import { errorCodes } from './kv-response.js';
-import { contentTypeField, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
-import { valueFields } from '../../../platform/value-fields.js';
+import { errorCodeByReason } from './kv-response.js';
+import { contentTypeToJson, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
+import { toJsonValueFields } from '../../../platform/value-fields.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 import { jsonResponse } from './transaction-response.js';
-import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 
 export function rangeRowToJson({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
   if (version === null) return { prefix: decodeKey(key) };
-  const content = { ...(hasValue ? valueFields(value) : {}), ...contentTypeField(contentType) };
+  const content = { ...(hasValue ? toJsonValueFields(value) : {}), ...contentTypeToJson(contentType) };
   return { key: decodeKey(key), ...content, version: formatVersion(version) };
 }
 
@@ -27,8 +27,8 @@ export function formatListResponse({ query: { wanted } }: ListCommand, result: L
   return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
 }
 
-export function formatRangeFailure(failure: NotApplied): HttpResponse {
-  return problemResponse(errorCodes[failure.reason], `The keys could not be read: ${failure.detail}`);
+export function formatRangeFailure(failure: NotAppliedOutcome): HttpResponse {
+  return problemResponse(errorCodeByReason[failure.reason], `The keys could not be read: ${failure.detail}`);
 }
 
 export function rangeJsonResponse(body: object): HttpResponse {

@@ -12,7 +12,7 @@ import {
 } from '../auth/authorizer.js';
 import {
   getAuthorizationHeader,
-  usesLoopbackBypass,
+  usesLoopbackAuthBypass,
   installLoopbackDetection,
   authorizeRequest,
 } from '../auth/auth-middleware.js';
@@ -31,7 +31,7 @@ import { requestIdHeader } from '../../../platform/http/response.js';
 import { addDataBrowser, dataBrowserPath } from './data-browser.js';
 import { addImportRoute, importParameters, importPath } from './import-route.js';
 import { sanitizeRequestId } from '../request-id.js';
-import { localViewHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
+import { localStatusOnlyHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
 import type { RequestServices } from '../server/connection-context.js';
 
 export interface StatusAppOptions extends ProbeOptions, RequestServices {
@@ -79,7 +79,7 @@ export function createStatusApp(options: StatusAppOptions): Express {
     if (query !== '') parseQuery(query, parametersOf(path));
     next();
   });
-  const throttle = new StatusThrottle(() => performance.now());
+  const throttle = new StatusRequestLimiter(() => performance.now());
   app.use((request, _response, next) => {
     if (unthrottledPaths.has(request.path)) next();
     else if (!throttle.take(next))
@@ -119,7 +119,7 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
   addGetRoute(app, explainPath, async (request, response) => {
     const { path, query } = splitRequestTarget(request.originalUrl);
     const key = parseRequestKey(path, parseQuery(query, ['key']), options.maxKeyBytes, explainPrefix);
-    const isOwn = request.get(localViewHeader) !== undefined;
+    const isOwn = request.get(localStatusOnlyHeader) !== undefined;
     authorizeRequest(authorizer, request, { type: 'explain', key, isOwn });
     sendWithoutNulls(response, requireRing(await statusProviders.explain(key, isOwn ? 'own' : 'best')));
   });
@@ -141,7 +141,7 @@ function addRoutes(app: Express, options: StatusAppOptions): void {
 function identify(authorizer: RequestAuthorizer | null, request: Request): ClientIdentity {
   if (authorizer === null) return anonymousIdentity;
   const authorization = getAuthorizationHeader(request);
-  if (usesLoopbackBypass(request) && authorization === null) return loopbackIdentity;
+  if (usesLoopbackAuthBypass(request) && authorization === null) return loopbackIdentity;
   return authorizer.identify(authorization, request.socket.remoteAddress ?? '');
 }
 
@@ -177,7 +177,7 @@ const waitingMax = 256;
  * Rate limiter that caps status requests at half of a worker's time. After each request, it pauses for as
  * long as that request took.
  */
-export class StatusThrottle {
+export class StatusRequestLimiter {
   private readonly waiting: (() => void)[] = [];
   private isBusy = false;
 

@@ -4,7 +4,7 @@
  */
 import type { Limits } from '../../../core/limits.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
-import { commandEndpoint, type Endpoint, type DataServices } from '../endpoint.js';
+import { defineCommandEndpoint, type Endpoint, type EndpointDependencies } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields.js';
@@ -13,23 +13,23 @@ import * as z from 'zod';
 import { delaySecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { transactionItemsMax } from '../../../core/protocol/model/transaction.js';
 import {
-  boundedArray,
-  operationUnion,
+  boundedArraySchema,
+  operationUnionSchema,
   strictObjectSchema,
   validateJson,
 } from '../../service/json-validation.js';
-import { withCurrentNames } from '../../service/legacy-names.js';
+import { renameLegacyJsonFields } from '../../service/legacy-names.js';
 import * as fields from '../../service/write-fields.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
 import { notAppliedError } from '../../service/json-fields.js';
 
-export function transactionEndpoint(services: DataServices): Endpoint<TransactionCommand> {
+export function transactionEndpoint(services: EndpointDependencies): Endpoint<TransactionCommand> {
   const { limits } = services;
   // A transaction becomes one log entry, like a value.
   const bodyBytesMax = limits.maxValueBytes;
   return {
-    ...commandEndpoint(parseTransactionHead, formatTransactionResponse)(services),
+    ...defineCommandEndpoint(parseTransactionHead, formatTransactionResponse)(services),
     bodyBytesMax,
     bodyTooLarge: () =>
       notAppliedError('body-too-large', `a transaction is at most ${bodyBytesMax} bytes long`),
@@ -50,7 +50,7 @@ function parseTransactionHead(head: RequestHead, { query }: PathAndQuery): Trans
 
 const onlyTrue = z.literal(true, 'must be true').optional();
 const condition = strictObjectSchema(
-  { key: fields.keyField, version: fields.versionField.optional(), absent: onlyTrue, exists: onlyTrue },
+  { key: fields.keyFieldSchema, version: fields.versionFieldSchema.optional(), absent: onlyTrue, exists: onlyTrue },
   { exactlyOne: ['version', 'absent', 'exists'] },
 ).describe('Has exactly one of `version`, `absent` and `exists`.');
 
@@ -58,11 +58,11 @@ const integer = z.int('must be an integer of at most 2^53 - 1').meta({ format: '
 const increment = strictObjectSchema(
   {
     op: z.literal('increment'),
-    ...fields.conditionalShape,
+    ...fields.preconditionFieldSchemas,
     by: integer,
     min: integer.nullish(),
     max: integer.nullish(),
-    ttl: fields.ttlField.optional(),
+    ttl: fields.ttlFieldSchema.optional(),
   },
   { atMostOne: [fields.conditionFieldNames] },
 );
@@ -73,14 +73,14 @@ const queueName = { pattern: fields.hashTagKeyPattern, maxLength: maxQueueNameBy
 const enqueue = strictObjectSchema(
   {
     op: z.literal('enqueue'),
-    key: fields.keyField,
-    ...fields.valueShape,
+    key: fields.keyFieldSchema,
+    ...fields.rowValueFieldSchemas,
     delay: delay.describe('Seconds before an enqueued job can be claimed.').optional(),
   },
   { exactlyOne: fields.valueFieldNames, documented: [{ properties: { key: queueName } }] },
 );
 
-const write = operationUnion([
+const write = operationUnionSchema([
   fields.putSchema({ op: z.literal('put') }),
   fields.deleteSchema({ op: z.literal('delete') }),
   increment,
@@ -91,9 +91,9 @@ const isEmpty = { maxItems: 0 };
 /** Schema of a transaction request body. Each list may be null, which is how Go serializes an empty slice. */
 export const transactionSchema = strictObjectSchema(
   {
-    if: boundedArray(condition, transactionItemsMax).nullish(),
-    do: boundedArray(z.preprocess(withCurrentNames, write), transactionItemsMax).nullish(),
-    read: boundedArray(fields.keyField, transactionItemsMax).nullish(),
+    if: boundedArraySchema(condition, transactionItemsMax).nullish(),
+    do: boundedArraySchema(z.preprocess(renameLegacyJsonFields, write), transactionItemsMax).nullish(),
+    read: boundedArraySchema(fields.keyFieldSchema, transactionItemsMax).nullish(),
   },
   { documented: [{ not: { properties: { if: isEmpty, do: isEmpty, read: isEmpty } } }] },
 ).describe(
@@ -117,15 +117,15 @@ function parseTransaction(body: Uint8Array, idempotencyKey: string, limits: Limi
 }
 
 function toWrite(row: z.output<typeof write>, where: string, limits: Limits): TransactionWrite {
-  if (row.op === 'put') return fields.toPut(row, where, limits);
-  if (row.op === 'delete') return fields.toDelete(row, where);
+  if (row.op === 'put') return fields.rowToPut(row, where, limits);
+  if (row.op === 'delete') return fields.rowToDelete(row, where);
   const key = fields.parseKeyField(row.key, where, limits.maxKeyBytes);
   if (row.op === 'enqueue') {
     const { contentType = '', delay = 0 } = row;
-    const value = fields.valueOfRow(row, where, limits);
+    const value = fields.decodeRowValueBytes(row, where, limits);
     return { type: 'enqueue', key, value, contentType, delayMs: secondsToMs(delay) };
   }
   const { by, min = null, max = null, ttl } = row;
   const ttlMs = ttl === undefined ? null : secondsToMs(ttl);
-  return { type: 'increment', key, by, min, max, condition: fields.conditionOfRow(row), ttlMs };
+  return { type: 'increment', key, by, min, max, condition: fields.rowToWriteCondition(row), ttlMs };
 }

@@ -9,8 +9,8 @@ import type { ReleaseCommand, ReleaseResult } from '../../service/operations/rel
 import type { TransactionResult } from '../../service/operations/transaction.js';
 import type { RejectedTransaction, TransactionFailure } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/versions.js';
-import { preconditionFailureMessages, appliedWriteResponse, errorCodes, tagHeaders } from './kv-response.js';
-import { decodeKey, storedValueFields } from '../../service/json-fields.js';
+import { preconditionFailureMessages, appliedWriteResponse, errorCodeByReason, etagHeaders } from './kv-response.js';
+import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
 
 const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
   condition: [
@@ -30,7 +30,7 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
 /** Returns the JSON form of a row that a transaction has read. */
 export function transactionRowToJson(row: TransactionRow): object {
   const key = decodeKey(row.key);
-  return row.version === null ? { key, absent: true } : { key, ...storedValueFields(row, row.version) };
+  return row.version === null ? { key, absent: true } : { key, ...storedValueToJson(row, row.version) };
 }
 
 /** Returns a response with a JSON body. */
@@ -40,9 +40,9 @@ export function jsonResponse(status: number, body: object, headers: readonly str
 }
 
 /** Returns the error response for a failed transaction. */
-export function rejectionResponse(failure: TransactionFailure): HttpResponse {
+export function formatTransactionFailure(failure: TransactionFailure): HttpResponse {
   if (failure.type === 'notApplied')
-    return problemResponse(errorCodes[failure.reason], `Nothing was applied: ${failure.detail}.`);
+    return problemResponse(errorCodeByReason[failure.reason], `Nothing was applied: ${failure.detail}.`);
   if (failure.type === 'unknown') {
     const detail = `It may or may not have been applied: ${failure.reason}.`;
     return problemResponse('outcome-unknown', `${detail} Retry with the same Idempotency-Key.`);
@@ -57,23 +57,23 @@ export function rejectionResponse(failure: TransactionFailure): HttpResponse {
 
 /** Returns the error response for a failed request to one key. A 412 has the current version as its ETag. */
 function keyRejectionResponse(failure: TransactionFailure): HttpResponse {
-  if (failure.type !== 'rejected' || failure.cause !== 'condition') return rejectionResponse(failure);
+  if (failure.type !== 'rejected' || failure.cause !== 'condition') return formatTransactionFailure(failure);
   // A list of versions yields one row for each.
   const rows = failure.rows?.slice(0, 1) ?? null;
-  const response = rejectionResponse({ ...failure, rows });
-  return { ...response, headers: [...response.headers, ...tagHeaders(rows?.[0]?.version ?? null)] };
+  const response = formatTransactionFailure({ ...failure, rows });
+  return { ...response, headers: [...response.headers, ...etagHeaders(rows?.[0]?.version ?? null)] };
 }
 
 /**
  * Returns the header that tells the client that a retry received the stored result of an earlier attempt.
  * Returns no header for other results.
  */
-export function replayedHeaders(result: { type: string; replayed?: boolean }): readonly string[] {
+export function idempotencyHeadersFor(result: { type: string; replayed?: boolean }): readonly string[] {
   return result.replayed === true ? ['Idempotency-Replayed', 'true'] : [];
 }
 
 export function formatTransactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
-  if (result.type !== 'applied' && result.type !== 'unchanged') return rejectionResponse(result);
+  if (result.type !== 'applied' && result.type !== 'unchanged') return formatTransactionFailure(result);
   const { numbers, enqueued, rows, isTruncated } = result;
   const body = {
     ...(result.type === 'applied' ? { version: formatVersion(result.version) } : {}),
@@ -82,18 +82,18 @@ export function formatTransactionResponse(_command: unknown, result: Transaction
     rows: rows.map(transactionRowToJson),
     ...(isTruncated ? { truncated: true } : {}),
   };
-  return jsonResponse(200, body, replayedHeaders(result));
+  return jsonResponse(200, body, idempotencyHeadersFor(result));
 }
 
 export function formatIncrementResponse({ key }: IncrementCommand, result: IncrementResult): HttpResponse {
   if (result.type !== 'applied') return keyRejectionResponse(result);
   const version = formatVersion(result.version);
   const body = { key: decodeKey(key), value: result.value, version };
-  return jsonResponse(200, body, ['ETag', `"${version}"`, ...replayedHeaders(result)]);
+  return jsonResponse(200, body, ['ETag', `"${version}"`, ...idempotencyHeadersFor(result)]);
 }
 
 export function formatEnqueueResponse(_command: unknown, result: EnqueueResult): HttpResponse {
-  if (result.type !== 'applied') return rejectionResponse(result);
+  if (result.type !== 'applied') return formatTransactionFailure(result);
   return appliedWriteResponse(result.job, { ...result, created: true });
 }
 
@@ -103,5 +103,5 @@ export function formatReleaseResponse({ key, version }: ReleaseCommand, result: 
   const deadLetter = result.type === 'applied' ? result.deadLetter : null;
   const moved = deadLetter === null ? {} : { deadLettered: true };
   const body = { key: decodeKey(deadLetter ?? key), version: text, ...moved };
-  return jsonResponse(200, body, ['ETag', `"${text}"`, ...replayedHeaders(result)]);
+  return jsonResponse(200, body, ['ETag', `"${text}"`, ...idempotencyHeadersFor(result)]);
 }

@@ -11,13 +11,13 @@ import {
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
 import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream.js';
-import { continuesTransaction, type Change } from '../../cluster/watch/change.js';
+import { isNextInSameTransaction, type Change } from '../../cluster/watch/change.js';
 import { rangeRowToJson } from './range-response.js';
 import type { RespondCallback } from '../endpoint.js';
 import { formatVersion } from '../../service/versions.js';
 import type { PollResult } from '../../service/watch/long-poll-watch.js';
 import { jsonResponse } from './transaction-response.js';
-import { decodeKey, storedValueFields } from '../../service/json-fields.js';
+import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
@@ -75,7 +75,7 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
     const { hasValues } = this.options;
     this.hasChangesSinceCursor = true;
     return this.write(
-      changes.map((change, at) => changeEvent(change, hasValues, continuesTransaction(changes, at))),
+      changes.map((change, at) => changeEvent(change, hasValues, isNextInSameTransaction(changes, at))),
     );
   }
 
@@ -176,7 +176,7 @@ function idLine(cursor: string): Buffer {
 
 function changeRow(change: Change, hasValue: boolean): object {
   const key = decodeKey(change.key);
-  if (change.kind !== 'delete' && hasValue) return { key, ...storedValueFields(change, change.version) };
+  if (change.kind !== 'delete' && hasValue) return { key, ...storedValueToJson(change, change.version) };
   const row = { key, version: formatVersion(change.version) };
   return change.kind === 'delete' && change.isExpired ? { ...row, expired: true } : row;
 }

@@ -3,17 +3,17 @@
  * with the bytes received, not the declared length, so a false length cannot exhaust memory.
  */
 import { KvorumError } from '../../../core/errors.js';
-import { allocateCopy } from '../../../core/protocol/wire/byte-arena.js';
+import { copyIntoArena } from '../../../core/protocol/wire/byte-arena.js';
 import { bodyTooLargeError, type Endpoint } from '../endpoint.js';
 import type { RequestHead } from './request-head.js';
 
 /** Memory budget against which buffer growth is charged. */
-export interface BodyBudget {
+export interface BodyBufferBudget {
   /** Reserves memory. Throws `overloaded` if all bodies together would exceed the limit. */
   take(bytes: number): void;
 }
 
-export interface Body {
+export interface RequestBodyDecoder {
   /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
   push(bytes: Buffer): number;
   readonly isComplete: boolean;
@@ -27,7 +27,7 @@ class GrowableBuffer {
   private bytes = new Uint8Array(0);
   length = 0;
 
-  constructor(private readonly budget: BodyBudget) {}
+  constructor(private readonly budget: BodyBufferBudget) {}
 
   /** Appends bytes. `lengthMax` is an upper bound on the total length and caps the buffer's capacity. */
   push(part: Buffer, lengthMax: number): void {
@@ -51,12 +51,12 @@ class GrowableBuffer {
   }
 }
 
-export class FixedLengthBody implements Body {
+export class FixedLengthBody implements RequestBodyDecoder {
   private readonly buffer: GrowableBuffer;
 
   constructor(
     private readonly contentLength: number,
-    budget: BodyBudget,
+    budget: BodyBufferBudget,
   ) {
     this.buffer = new GrowableBuffer(budget);
   }
@@ -90,7 +90,7 @@ const trailerField = /^[!#$%&'*+.^_`|~\w-]+:[\t\x20-\x7e\x80-\xff]*$/;
  *
  *   size --> data --> endOfData --> size ... --> trailer --> complete
  */
-export class ChunkedBody implements Body {
+export class ChunkedBody implements RequestBodyDecoder {
   private readonly buffer: GrowableBuffer;
   private stage: 'size' | 'data' | 'endOfData' | 'trailer' | 'complete' = 'size';
   /** The incomplete line received so far. */
@@ -100,7 +100,7 @@ export class ChunkedBody implements Body {
 
   constructor(
     private readonly lengthMax: number,
-    budget: BodyBudget,
+    budget: BodyBufferBudget,
     private readonly tooLarge: () => KvorumError,
   ) {
     this.buffer = new GrowableBuffer(budget);
@@ -183,7 +183,7 @@ export interface BodyMemoryBudget {
  * connections.
  */
 export class BodyReader {
-  private body: Body | null = null;
+  private body: RequestBodyDecoder | null = null;
   private reserved = 0;
 
   constructor(private readonly bodyMemory: BodyMemoryBudget) {}
@@ -191,7 +191,7 @@ export class BodyReader {
   /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
   takeIfBuffered({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
     if (expect !== null || contentLength === null || unread.length < contentLength) return null;
-    return allocateCopy(unread.subarray(0, contentLength));
+    return copyIntoArena(unread.subarray(0, contentLength));
   }
 
   begin(head: RequestHead, endpoint: Endpoint): void {

@@ -10,12 +10,12 @@ import { KvorumError } from '../../../core/errors.js';
 import {
   effectiveTlsMode,
   type TlsMode,
-  type TlsValues,
+  type TlsSettingValues,
 } from '../../../platform/configuration/tls-settings.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import type { Logger } from '../../../platform/logger.js';
-import type { RejectedConfiguration } from '../../telemetry/status/rejected-configuration.js';
+import type { ConfigRejectionTracker } from '../../telemetry/status/rejected-configuration.js';
 
 /** First byte of a TLS handshake record. No HTTP request starts with it. */
 export const tlsHandshakeByte = 0x16;
@@ -87,10 +87,10 @@ const plaintextWarningIntervalMs = 60_000;
 
 /** Creates the `ClientTls`. `keys` are the cluster keys, or null if the cluster has none. */
 export function createClientTls(
-  values: TlsValues,
+  values: TlsSettingValues,
   keys: ClusterKeys | null,
   logger: Logger,
-  rejected: RejectedConfiguration,
+  rejected: ConfigRejectionTracker,
 ): ClientTls {
   const certificate = values.tlsCert === '' ? null : new ServerCertificate(values, keys);
   const tls = new ClientTls(effectiveTlsMode(values), certificate, keys);

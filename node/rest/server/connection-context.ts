@@ -1,15 +1,15 @@
 /** Shared state and callbacks that the HTTP server provides to its connections. */
 import type { Socket } from 'node:net';
 import type { OriginGuard } from '../../../platform/http/origin-guard.js';
-import type { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
+import type { LoopbackAuthBypass } from '../../../platform/http/loopback-bypass.js';
 import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
 import type { KvService } from '../../service/kv-service.js';
-import type { ServedRoutes } from '../data-routes.js';
+import type { DataRouteTable } from '../data-routes.js';
 import type { FailedRequest } from '../request-id.js';
 import type { BodyMemoryBudget } from './body.js';
 import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
-import type { ResponseBacklog, ResponseWriter } from './response-writer.js';
+import type { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
 import type { StreamLimiter } from './response-stream.js';
 import type { RequestAuthorizer } from '../auth/authorizer.js';
 
@@ -18,13 +18,13 @@ export interface RequestServices {
   service: KvService;
   authorizer: RequestAuthorizer | null;
   guard: OriginGuard;
-  loopbackBypass: LoopbackBypass;
+  loopbackBypass: LoopbackAuthBypass;
   faults: RequestErrorBoundary;
 }
 
 /** The options of the HTTP server that it passes on to its connections. */
 export interface ConnectionOptions extends RequestServices {
-  routes: ServedRoutes;
+  routes: DataRouteTable;
   httpLimits: HttpLimits;
   tls: ClientTls;
   /** Reports a response with a 5xx status on a data route. */
@@ -36,7 +36,7 @@ export interface ConnectionOptions extends RequestServices {
 export interface ConnectionContext<Connection> extends ConnectionOptions {
   bodyMemory: BodyMemoryBudget;
   writer: ResponseWriter;
-  backlog: ResponseBacklog;
+  backlog: UnsentResponseLimiter;
   streams: StreamLimiter;
   now(): number;
   isLeaving(): boolean;

@@ -15,9 +15,9 @@ import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
-import { receiveBytes, type SocketSubscription } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData, type SocketSubscription } from '../../../platform/shared-read-buffer.js';
 import { preflightHeaders } from '../../../platform/http/origin-guard.js';
-import type { ServedRoute } from '../data-routes.js';
+import type { BoundDataRoute } from '../data-routes.js';
 import { splitRequestTarget } from '../key-path.js';
 import {
   errorResponse,
@@ -28,7 +28,7 @@ import { BodyReader } from './body.js';
 import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { CurrentRequest } from './current-request.js';
-import { headTooLargeError, looksMalformed, notHttpError, parseHead } from './parse-head.js';
+import { headTooLargeError, isMalformedRequestPrefix, notHttpError, parseRequestHead } from './parse-head.js';
 import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
 import { notAppliedError } from '../../service/json-fields.js';
@@ -67,7 +67,7 @@ export class Connection {
     this.deadline = context.now() + context.httpLimits.idleMs;
     this.body = new BodyReader(context.bodyMemory);
     this.request = new CurrentRequest(context, socket, this);
-    this.bytes = receiveBytes(socket, this.onData);
+    this.bytes = subscribeToSocketData(socket, this.onData);
     socket.on('end', this.onEnd);
     socket.on('close', this.onClose);
     socket.on('drain', this.onDrain);
@@ -210,12 +210,12 @@ export class Connection {
       return false;
     }
     if (end < 0) {
-      if (looksMalformed(this.unread)) this.rejectAndClose(notHttpError());
+      if (isMalformedRequestPrefix(this.unread)) this.rejectAndClose(notHttpError());
       else this.deadline = Math.min(this.deadline, this.context.now() + httpLimits.headMs);
       return false;
     }
     try {
-      const parsed = parseHead(this.unread.toString('latin1', 0, end), httpLimits.fieldsMax);
+      const parsed = parseRequestHead(this.unread.toString('latin1', 0, end), httpLimits.fieldsMax);
       this.isVersion11 = parsed.isVersion11;
       return this.route(parsed.head, parsed.keepAlive, end + headEnd.length);
     } catch (error) {
@@ -262,7 +262,7 @@ export class Connection {
     return true;
   }
 
-  private beginBody(head: RequestHead, { endpoint }: ServedRoute): void {
+  private beginBody(head: RequestHead, { endpoint }: BoundDataRoute): void {
     if (head.expect !== null) {
       if (head.expect.toLowerCase() !== '100-continue')
         throw new KvorumError('expectation-failed', 'Only Expect: 100-continue is supported.');
@@ -293,7 +293,7 @@ export class Connection {
     return true;
   }
 
-  private perform(route: ServedRoute, body: Uint8Array): void {
+  private perform(route: BoundDataRoute, body: Uint8Array): void {
     this.state = 'performing';
     // The service enforces its own deadline and always responds.
     this.deadline = Infinity;

@@ -8,7 +8,7 @@ import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/origin-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
-import type { Caller, HasTypeField } from '../../service/operation.js';
+import type { Caller, TypeTaggedValue } from '../../service/operation.js';
 import {
   VerificationPendingError,
   type AuthenticationCache,
@@ -17,7 +17,7 @@ import {
 } from '../auth/authorizer.js';
 import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
-import type { ServedRoute } from '../data-routes.js';
+import type { BoundDataRoute } from '../data-routes.js';
 import type { PathAndQuery } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ConnectionOptions } from './connection-context.js';
@@ -26,13 +26,13 @@ import type { RespondCallback } from '../endpoint.js';
 
 export class CurrentRequest implements AuthContext, Caller {
   method = '';
-  route: ServedRoute | null = null;
+  route: BoundDataRoute | null = null;
   /** Client-supplied request ID, or an empty string. */
   requestId = '';
   authorization: string | null = null;
   traceparent: string | null = null;
   bodyBytes = 0;
-  authorized: HasTypeField | null = null;
+  authorized: TypeTaggedValue | null = null;
   /** Authentication cache that persists across the connection's requests. */
   readonly authCache: AuthenticationCache = { authorization: null, client: null };
   client: AuthenticatedClient | null = null;
@@ -89,7 +89,7 @@ export class CurrentRequest implements AuthContext, Caller {
     if (!this.isSecure && !this.isLocal && tls.mode !== 'none') tls.admitPlaintext(this.socket);
   }
 
-  begin(head: RequestHead, route: ServedRoute): void {
+  begin(head: RequestHead, route: BoundDataRoute): void {
     this.route = route;
     this.requestId = sanitizeRequestId(head.requestId);
     this.origin = head.origin;
@@ -113,7 +113,7 @@ export class CurrentRequest implements AuthContext, Caller {
   }
 
   /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */
-  accept(route: ServedRoute, head: RequestHead, target: PathAndQuery): void {
+  accept(route: BoundDataRoute, head: RequestHead, target: PathAndQuery): void {
     const apiRequest = route.accept(head, target);
     this.verification = this.authorize(apiRequest);
     this.apiRequest = apiRequest;
@@ -135,7 +135,7 @@ export class CurrentRequest implements AuthContext, Caller {
     }
   }
 
-  perform(route: ServedRoute, body: Uint8Array, respond: RespondCallback): void {
+  perform(route: BoundDataRoute, body: Uint8Array, respond: RespondCallback): void {
     let { apiRequest } = this;
     if (apiRequest === null) throw new Error('the connection has no accepted request to execute');
     if (this.verification !== null) {
@@ -167,7 +167,7 @@ export class CurrentRequest implements AuthContext, Caller {
 
   /** Authorizes and executes a request that had to wait until the signature of its token was verified. */
   private performVerified(
-    route: ServedRoute,
+    route: BoundDataRoute,
     apiRequest: ApiRequest,
     body: Uint8Array,
     respond: RespondCallback,

@@ -4,9 +4,9 @@
  * disagree enable request smuggling.
  */
 import { KvorumError } from '../../../core/errors.js';
-import { addHeader, checkFraming, createRequestHead, type RequestHead } from './request-head.js';
+import { addHeader, checkBodyFraming, createRequestHead, type RequestHead } from './request-head.js';
 
-export interface ParsedHead {
+export interface ParsedRequestHead {
   head: RequestHead;
   /** Whether the client allows keep-alive. */
   keepAlive: boolean;
@@ -19,7 +19,7 @@ const notInField = /[^\t\x20-\x7e\x80-\xff]/;
 const notInTarget = /[^\x21-\x7e\x80-\xff]/;
 
 /** Parses a request head, decoded as latin1 and without the final empty line. Throws `KvorumError`. */
-export function parseHead(text: string, fieldsMax: number): ParsedHead {
+export function parseRequestHead(text: string, fieldsMax: number): ParsedRequestHead {
   const lineEnd = endOfLine(text, 0);
   const parsed = parseRequestLine(text.slice(0, lineEnd));
   const fields: ConnectionFields = { hosts: 0, keepAlive: parsed.keepAlive };
@@ -37,7 +37,7 @@ export function parseHead(text: string, fieldsMax: number): ParsedHead {
     throw malformed('there must be exactly one Host header');
   if (parsed.head.isChunked && !parsed.isVersion11)
     throw malformed('HTTP/1.0 does not support Transfer-Encoding');
-  checkFraming(parsed.head);
+  checkBodyFraming(parsed.head);
   return { head: parsed.head, keepAlive: fields.keepAlive, isVersion11: parsed.isVersion11 };
 }
 
@@ -51,7 +51,7 @@ function endOfLine(text: string, from: number): number {
   return end < 0 ? text.length : end;
 }
 
-function parseRequestLine(line: string): ParsedHead {
+function parseRequestLine(line: string): ParsedRequestHead {
   const afterMethod = line.indexOf(' ');
   const afterTarget = line.indexOf(' ', afterMethod + 1);
   if (afterMethod < 1 || afterTarget < 0) throw malformed('the request line is not METHOD TARGET VERSION');
@@ -106,7 +106,7 @@ function malformed(reason: string): KvorumError {
 /**
  * Detects input that cannot become a valid request, so that it can be rejected without waiting for a timeout.
  */
-export function looksMalformed(bytes: Buffer): boolean {
+export function isMalformedRequestPrefix(bytes: Buffer): boolean {
   const first = bytes[0] ?? 0;
   if (first <= 0x20 || first >= 0x7f) return !(bytes.length === 1 && first === 0x0d);
   const newline = bytes.indexOf(0x0a);

@@ -128,7 +128,7 @@ function parseLength(before: number | null, value: string): number {
 }
 
 /** Rejects a request with both Content-Length and Transfer-Encoding, which is a request smuggling vector. */
-export function checkFraming(head: RequestHead): void {
+export function checkBodyFraming(head: RequestHead): void {
   if (head.isChunked && head.contentLength !== null)
     throw new KvorumError('malformed-request', 'Content-Length and Transfer-Encoding cannot be combined');
 }

@@ -87,7 +87,7 @@ const droppedResponse =
   'Retry with the same Idempotency-Key.';
 
 /** Limits the total size of buffered responses that slow clients have not read yet. */
-export class ResponseBacklog {
+export class UnsentResponseLimiter {
   private bytes = 0;
 
   constructor(private readonly bytesMax: number) {}

@@ -13,7 +13,7 @@ import type { BodyMemoryBudget } from './body.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext, ConnectionOptions } from './connection-context.js';
 import { HandshakeQueue } from './pending-handshakes.js';
-import { ResponseBacklog, ResponseWriter } from './response-writer.js';
+import { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
 import { StreamLimiter } from './response-stream.js';
 import { notAppliedError } from '../../service/json-fields.js';
 
@@ -181,7 +181,7 @@ export class HttpServer {
     const { httpLimits, clock } = this.options;
     return {
       ...this.options,
-      backlog: new ResponseBacklog(httpLimits.waitingBytesMax),
+      backlog: new UnsentResponseLimiter(httpLimits.waitingBytesMax),
       streams: new StreamLimiter(httpLimits.streamsMax, (count) => {
         this.server.maxConnections = httpLimits.connectionsMax + count + spareConnections;
       }),

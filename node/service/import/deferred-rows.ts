@@ -3,13 +3,13 @@
  * key has been stored.
  */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
-import { ownerOfRow, type ImportRow } from './import-row.js';
+import { ownerKeyOfRow, type ImportRow } from './import-row.js';
 
 const bytesMax = 32 * 1024 * 1024;
 /** Approximate number of bytes that a row occupies in memory, in addition to its key and value. */
 const rowOverheadBytes = 500;
 
-export class DeferredRows {
+export class RowsAwaitingOwnerKey {
   /**
    * The rows that had to be dropped because the waiting rows reached the memory limit: their count, and the
    * line number of the first. Null if no row was dropped.
@@ -27,7 +27,7 @@ export class DeferredRows {
       this.overflow.count += 1;
       return;
     }
-    this.rows.set(toKeyString(write.key), { row, owner: toKeyString(ownerOfRow(row) ?? write.key), bytes });
+    this.rows.set(toKeyString(write.key), { row, owner: toKeyString(ownerKeyOfRow(row) ?? write.key), bytes });
     this.bytes += bytes;
   }
 

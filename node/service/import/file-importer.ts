@@ -10,14 +10,14 @@ import { KvorumError, type ErrorCode } from '../../../core/errors.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import { thresholds } from '../../../core/thresholds.js';
 import { quoteFieldName } from '../json-validation.js';
-import { ifAbsent, permissionsOfWrite, type Write } from '../write.js';
-import { DeferredRows } from './deferred-rows.js';
+import { keyAbsentCondition, permissionsOfWrite, type Write } from '../write.js';
+import { RowsAwaitingOwnerKey } from './deferred-rows.js';
 import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
-import { RowWriter, type RowWriterOptions } from './row-writer.js';
+import { ImportRowWriter, type ImportRowWriterOptions } from './row-writer.js';
 import { decodeKey } from '../json-fields.js';
 
-export interface ImportSettings extends Pick<RowWriterOptions, 'onConflict' | 'isDryRun'> {
+export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict' | 'isDryRun'> {
   /** Whether to accept a file that lacks the trailer line with which a complete export ends. */
   isPartial: boolean;
   /** If true, rows whose owner key does not exist are listed in the result instead of failing the import. */
@@ -31,15 +31,15 @@ export interface ImportSettings extends Pick<RowWriterOptions, 'onConflict' | 'i
   throttle: () => Promise<void>;
 }
 
-interface ImportOptions extends ImportSettings, RowWriterOptions {
+interface ImportOptions extends ImportSettings, ImportRowWriterOptions {
   /** Throws `KvorumError` unless the caller may write a row. */
-  authorize: (row: RowRequest) => void;
+  authorize: (row: ImportRowRequest) => void;
   /** Records a row that is about to be written. */
-  audit: (row: RowRequest) => void;
+  audit: (row: ImportRowRequest) => void;
 }
 
 /** One row of an import, as it is authorized and audited. */
-export interface RowRequest {
+export interface ImportRowRequest {
   type: 'row';
   write: Write;
   /** Whether the row is only compared with the stored value and not written, as in a dry run. */
@@ -47,11 +47,11 @@ export interface RowRequest {
 }
 
 /** Returns the permissions that a row requires. */
-export function permissionsOfRow({ write, isRead }: RowRequest): RequiredPermission[] {
+export function permissionsOfRow({ write, isRead }: ImportRowRequest): RequiredPermission[] {
   return isRead ? [{ verb: 'read', keys: write.key }] : permissionsOfWrite(write);
 }
 
-export interface ImportResult extends Pick<RowWriter, 'stored' | 'counts' | 'samples'> {
+export interface ImportResult extends Pick<ImportRowWriter, 'stored' | 'counts' | 'samples'> {
   /** Line numbers of the rows that were skipped because their owner key does not exist. */
   ownerMissingLines: number[];
 }
@@ -74,8 +74,8 @@ const unthrottledRows = 4_000;
 const trailerFields = ['end', 'rows', 'omitted'];
 
 export class FileImporter {
-  private readonly writer: RowWriter;
-  private readonly deferred = new DeferredRows();
+  private readonly writer: ImportRowWriter;
+  private readonly deferred = new RowsAwaitingOwnerKey();
   /** The validated rows of the current chunk. They are kept as text, which needs far less memory. */
   private chunk: { line: number; text: string }[] = [];
   /** For each key in the current chunk of the file, the number of the last line that contains it. */
@@ -91,7 +91,7 @@ export class FileImporter {
   private processedRows = 0;
 
   constructor(private readonly options: ImportOptions) {
-    this.writer = new RowWriter(options);
+    this.writer = new ImportRowWriter(options);
   }
 
   /**
@@ -196,9 +196,9 @@ export class FileImporter {
     return row;
   }
 
-  private requestFor({ write }: ImportRow, isRead: boolean): RowRequest {
+  private requestFor({ write }: ImportRow, isRead: boolean): ImportRowRequest {
     // With `onConflict`, the row is compared with the stored value, so it counts as a conditional write.
-    const checked = this.options.onConflict === null ? write : { ...write, condition: ifAbsent };
+    const checked = this.options.onConflict === null ? write : { ...write, condition: keyAbsentCondition };
     return { type: 'row', write: checked, isRead };
   }
 

@@ -4,10 +4,10 @@ import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { hasHashTag } from '../../../core/ring/hash.js';
 import { quoteFieldName, validateJson } from '../json-validation.js';
-import { withCurrentNames } from '../legacy-names.js';
-import { malformedBody } from '../json-fields.js';
-import { deleteSchema, putSchema, toDelete, toPut } from '../write-fields.js';
-import { checkExpiringKey, checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
+import { renameLegacyJsonFields } from '../legacy-names.js';
+import { malformedBodyError } from '../json-fields.js';
+import { deleteSchema, putSchema, rowToDelete, rowToPut } from '../write-fields.js';
+import { checkKeyLengthForTtl, checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
 
 export interface ImportRow {
   write: Write;
@@ -48,19 +48,19 @@ const deleteRow = deleteSchema(commonShape);
 export function parseImportRow(fields: Fields, where: string, limits: Limits, wallMs: number): ImportRow {
   const permanent = { expiresAtMs: Infinity, line: 0, idempotencyKey: '' };
   if (fields.deleted === true)
-    return { ...permanent, write: toDelete(validateJson(deleteRow, fields, where), where) };
-  const row = validateJson(putRow, withCurrentNames(fields), where);
-  const put = toPut(row, where, limits);
+    return { ...permanent, write: rowToDelete(validateJson(deleteRow, fields, where), where) };
+  const row = validateJson(putRow, renameLegacyJsonFields(fields), where);
+  const put = rowToPut(row, where, limits);
   if (row.notBefore !== undefined) addDelay(put, row.notBefore, wallMs, where);
   const { expiresAt: expiresAtMs } = row;
   if (expiresAtMs === undefined) return { ...permanent, write: put };
   const { expiry } = put;
-  if (expiry?.type === 'keep') throw malformedBody(where, 'expiresAt and "ttl":"keep" cannot be combined');
+  if (expiry?.type === 'keep') throw malformedBodyError(where, 'expiresAt and "ttl":"keep" cannot be combined');
   // A dependent key has its owner's `expiresAt`. If a row also has `ttl`, the earlier expiry applies.
   if (expiry !== null && (expiry.type !== 'ttl' || wallMs + expiry.ttlMs < expiresAtMs))
     return { ...permanent, write: put, expiresAtMs };
   if (expiresAtMs - wallMs > ttlSecondsMax * 1_000)
-    throw malformedBody(where, `expiresAt must be at most ${ttlSecondsMax} seconds from now`);
+    throw malformedBodyError(where, `expiresAt must be at most ${ttlSecondsMax} seconds from now`);
   put.expiry = { type: 'at', wallMs: expiresAtMs };
   checkPut(put, where);
   return { ...permanent, write: put, expiresAtMs };
@@ -68,15 +68,15 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
 
 function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string): void {
   if (!hasHashTag(put.key))
-    throw malformedBody(where, 'notBefore requires the key of a job, which has a {tag}');
-  checkExpiringKey(put.key, where);
+    throw malformedBodyError(where, 'notBefore requires the key of a job, which has a {tag}');
+  checkKeyLengthForTtl(put.key, where);
   if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
-    throw malformedBody(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
+    throw malformedBodyError(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;
 }
 
 /** Returns the owner key of a row (the key with which it is deleted), or null if it has none. */
-export function ownerOfRow({ write }: ImportRow): Uint8Array | null {
+export function ownerKeyOfRow({ write }: ImportRow): Uint8Array | null {
   return write.type === 'put' && write.expiry?.type === 'owner' ? write.expiry.owner : null;
 }
 

@@ -4,19 +4,19 @@ import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
-import { KeyOrderedBatchExecutor, readWeight } from '../../cluster/coordinator/batch.js';
+import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
 import { recordNoOpWrite } from '../no-op-write.js';
 import {
   decodeTransactionOutcome,
   toStoreOperation,
   toWriteResult,
-  transactionOperation,
-  remainingTtlTransaction,
+  encodeTransactionWrite,
+  buildTtlReadTransaction,
   type WriteResult,
 } from '../store-operations.js';
-import { ifAbsent, unconditional, type Put, type Write } from '../write.js';
-import { ownerOfRow, type ImportRow } from './import-row.js';
+import { keyAbsentCondition, noWriteCondition, type Put, type Write } from '../write.js';
+import { ownerKeyOfRow, type ImportRow } from './import-row.js';
 import {
   expiryRecordKey,
   expiringKeyBytesMax,
@@ -38,9 +38,9 @@ import { decodeKey } from '../json-fields.js';
  * - `conflict`: the row's own condition, such as `ifMatch`, is not met.
  * - `expired`: the row's expiry time has passed.
  */
-export type RowOutcome = keyof RowWriter['counts'];
+export type ImportRowOutcome = keyof ImportRowWriter['counts'];
 
-export interface RowWriterOptions {
+export interface ImportRowWriterOptions {
   store: Pick<KvBackend, 'read' | 'write'>;
   clock: Clock;
   limits: Limits;
@@ -60,14 +60,14 @@ interface PendingRow {
    * The outcome that an earlier write of this row would have had, if that write ended with an unknown result.
    * It is counted if the write turns out to have been applied. Null if there was no such write.
    */
-  uncertain: RowOutcome | null;
+  uncertain: ImportRowOutcome | null;
 }
 
 interface PlannedWrite {
   pending: PendingRow;
   write: Write;
   /** The outcome to count for the row if the write is applied. */
-  outcome: RowOutcome;
+  outcome: ImportRowOutcome;
 }
 
 /**
@@ -91,7 +91,7 @@ const samplesMax = 10;
  */
 const concurrentDependentsMax = 32;
 
-export class RowWriter {
+export class ImportRowWriter {
   readonly counts = {
     written: 0,
     created: 0,
@@ -106,7 +106,7 @@ export class RowWriter {
   /** Number of rows whose write had an unknown result when {@link write} stopped retrying. */
   uncertain = 0;
 
-  constructor(readonly options: RowWriterOptions) {}
+  constructor(readonly options: ImportRowWriterOptions) {}
 
   /** The number of rows that were stored, including deletions. */
   get stored(): number {
@@ -121,8 +121,8 @@ export class RowWriter {
    * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds.
    */
   async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
-    await this.writeWithRetries(rows.filter((row) => ownerOfRow(row) === null));
-    const dependents = rows.filter((row) => ownerOfRow(row) !== null);
+    await this.writeWithRetries(rows.filter((row) => ownerKeyOfRow(row) === null));
+    const dependents = rows.filter((row) => ownerKeyOfRow(row) !== null);
     const ownerMissing: ImportRow[] = [];
     while (dependents.length > 0)
       ownerMissing.push(...(await this.writeWithRetries(dependents.splice(0, concurrentDependentsMax))));
@@ -160,7 +160,7 @@ export class RowWriter {
       return live.map((pending) => ({ pending, write: pending.row.write, outcome: 'written' }));
     const planned: PlannedWrite[] = [];
     const puts = live.map((pending) => ({ pending, write: pending.row.write }));
-    await runAll(puts, readWeight, ({ pending, write: put }, onItemDone) => {
+    await runAll(puts, readConcurrencyWeight, ({ pending, write: put }, onItemDone) => {
       if (put.type !== 'put') return onItemDone();
       compareWithCurrentValue(store, put, onConflict, (result) => {
         if ('detail' in result) fail(attempt, pending, result.detail);
@@ -209,7 +209,7 @@ export class RowWriter {
     }
   }
 
-  private count({ write }: ImportRow, outcome: RowOutcome): void {
+  private count({ write }: ImportRow, outcome: ImportRowOutcome): void {
     this.counts[outcome] += 1;
     if (outcome !== 'created' && outcome !== 'replaced' && outcome !== 'skipped') return;
     if (this.samples[outcome].length < samplesMax) this.samples[outcome].push(decodeKey(write.key));
@@ -269,11 +269,11 @@ function compareWithCurrentValue(
 ): void {
   const { key } = put;
   const guarded = (condition: Put['condition']): Put => {
-    return { ...put, condition: isRuleEnabled('key-restore-is-conditional') ? condition : unconditional };
+    return { ...put, condition: isRuleEnabled('key-restore-is-conditional') ? condition : noWriteCondition };
   };
   store.read({ key, consistency: 'linearizable', minVersion: null, headOnly: false }, (found) => {
     if (found.type === 'notApplied') return done(found);
-    if (found.type === 'missing') return done({ outcome: 'created', write: guarded(ifAbsent) });
+    if (found.type === 'missing') return done({ outcome: 'created', write: guarded(keyAbsentCondition) });
     const { version, contentType, value } = found.row;
     const isEqual = contentType === put.contentType && Buffer.compare(value, put.value) === 0;
     if (onConflict === 'skip') return done({ outcome: isEqual ? 'unchanged' : 'skipped', write: null });
@@ -281,8 +281,8 @@ function compareWithCurrentValue(
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);
     if (key.length > expiringKeyBytesMax) return done({ outcome: 'unchanged', write: null });
-    const transaction = remainingTtlTransaction(key, [expiryRecordKey(key)]);
-    store.write(transactionOperation(transaction, '', defaultLimits), (outcome) => {
+    const transaction = buildTtlReadTransaction(key, [expiryRecordKey(key)]);
+    store.write(encodeTransactionWrite(transaction, '', defaultLimits), (outcome) => {
       const [record] = decodeTransactionOutcome(outcome)?.rows ?? [];
       if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
       const stored = record.version === null ? null : parseExpiryRecord(record.value);

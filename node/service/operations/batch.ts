@@ -1,14 +1,14 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
-import { KeyOrderedBatchExecutor, readWeight } from '../../cluster/coordinator/batch.js';
-import type { Caller, Operation, OperationContext, HasTypeField } from '../operation.js';
+import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
+import type { Caller, Operation, OperationContext, TypeTaggedValue } from '../operation.js';
 import { recordNoOpWrite } from '../no-op-write.js';
-import { malformedBody } from '../json-fields.js';
-import { deleteKey, type DeleteCommand } from './delete.js';
-import { get, type GetCommand, type GetResult } from './get.js';
-import { put, type PutCommand, type PutResult } from './put.js';
-import { renew, type RenewCommand } from './renew.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { malformedBodyError } from '../json-fields.js';
+import { deleteKeyOperation, type DeleteCommand } from './delete.js';
+import { getKeyOperation, type GetCommand, type GetResult } from './get.js';
+import { putKeyOperation, type PutCommand, type PutResult } from './put.js';
+import { renewTtlOperation, type RenewCommand } from './renew.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 
 export const batchItemsMax = 1_000;
 /** Maximum size in bytes of a batch's request body, and also of all the values in its response. */
@@ -33,18 +33,18 @@ export interface BatchResult {
   results: BatchItemResult[];
 }
 
-const itemOperations = { get, put, delete: deleteKey, renew };
+const itemOperations = { get: getKeyOperation, put: putKeyOperation, delete: deleteKeyOperation, renew: renewTtlOperation };
 
-function operationFor(item: BatchItem): Operation<BatchItem, BatchItemResult & HasTypeField> {
+function operationFor(item: BatchItem): Operation<BatchItem, BatchItemResult & TypeTaggedValue> {
   return itemOperations[item.type];
 }
 
-export const batch: Operation<BatchCommand, BatchResult> = {
+export const batchOperation: Operation<BatchCommand, BatchResult> = {
   access: 'write',
 
   validate({ items }) {
     if (items.length > batchItemsMax)
-      throw malformedBody('the body', `it has ${items.length} operations, ${batchItemsMax} are allowed`);
+      throw malformedBodyError('the body', `it has ${items.length} operations, ${batchItemsMax} are allowed`);
     for (const [index, item] of items.entries()) operationFor(item).validate?.(item, `operation ${index}`);
   },
 
@@ -63,7 +63,7 @@ export const batch: Operation<BatchCommand, BatchResult> = {
     const runItem = itemRunner(items, caller, context);
     new KeyOrderedBatchExecutor(items, {
       keyOf: ({ key }) => toKeyString(key),
-      weightOf: ({ type }) => (type === 'get' ? readWeight : 1),
+      weightOf: ({ type }) => (type === 'get' ? readConcurrencyWeight : 1),
       run: (item, index, onItemDone) =>
         runItem(item, (result) => {
           results[index] = retained(result);
@@ -94,7 +94,7 @@ function itemRunner(items: readonly BatchItem[], caller: Caller, context: Operat
     const run = (next: typeof done) => context.run(operationFor(item), item, caller, next);
     if (item.type === 'get' || item.idempotencyKey === '') return run(done);
     const name = toKeyString(item.key);
-    if (failed.has(name)) return done(notApplied('unavailable', 'an earlier write of this key failed'));
+    if (failed.has(name)) return done(notAppliedOutcome('unavailable', 'an earlier write of this key failed'));
     if (lastWrites.get(name) === item) return run(done);
     run((attempt) =>
       recordNoOpWrite(store, item, attempt, (result) => {

@@ -7,14 +7,14 @@ import type { WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
-  defaultOperationFields,
-  idempotencyConflict,
+  transactionOpDefaults,
+  idempotencyConflictResult,
   runTransaction,
-  missingResultFailure,
+  incompleteResultFailure,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
-import { release } from './release.js';
+import { releaseJobOperation } from './release.js';
 
 export interface ClaimCommand extends IdempotentCommand {
   type: 'claim';
@@ -40,7 +40,7 @@ type Outcome = Claimed | { type: 'empty' } | { type: 'claimLost' } | Transaction
 
 export type ClaimResult = WaitResult<Outcome>;
 
-export const claim: Operation<ClaimCommand, ClaimResult> = {
+export const claimJobOperation: Operation<ClaimCommand, ClaimResult> = {
   access: 'write',
 
   validate: ({ queue }, where) => checkQueueName(queue, 'prefix', where),
@@ -78,19 +78,19 @@ function attemptClaim(
 ): void {
   const { queue, ttlMs, policy, idempotencyKey } = command;
   const value = encodeRetryPolicy(policy);
-  const operations = [{ ...defaultOperationFields, type: 'claim', key: queue, by: ttlMs, value } as const];
+  const operations = [{ ...transactionOpDefaults, type: 'claim', key: queue, by: ttlMs, value } as const];
   runTransaction({ conditions: [], operations, reads: [] }, idempotencyKey, caller, context, (result) => {
     if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
     const [job] = result.rows;
-    if (job === undefined) return done(missingResultFailure);
+    if (job === undefined) return done(incompleteResultFailure);
     // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-    if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflict);
+    if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflictResult);
     const claimed = { ...result, job, attempt: result.numbers[0] };
     if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
     // Without an idempotency key, a disconnected client cannot recover the job by retrying.
     if (caller.isGone && idempotencyKey === '') {
       const cancel = { type: 'release', key: job.key, version: result.version, retry: 'cancel' } as const;
-      release.run({ ...cancel, idempotencyKey }, caller, context, () => undefined);
+      releaseJobOperation.run({ ...cancel, idempotencyKey }, caller, context, () => undefined);
     }
     done(claimed);
   });
@@ -108,7 +108,7 @@ function renewReplayed(
   done: (outcome: Outcome) => void,
 ): void {
   const { key, version } = first.job;
-  const operations = [{ ...defaultOperationFields, type: 'expire', key, by: ttlMs } as const];
+  const operations = [{ ...transactionOpDefaults, type: 'expire', key, by: ttlMs } as const];
   const transaction = { conditions: [{ key, version, exists: true }], operations, reads: [key] };
   runTransaction(transaction, '', caller, context, (result) => {
     if (result.type === 'notApplied') return done({ type: 'unknown', reason: result.detail });

@@ -18,8 +18,8 @@ import {
 import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import type { StoreFailure, WriteResult } from '../store-operations.js';
-import { deleteKey, type DeleteCommand } from './delete.js';
-import { rangeQuery } from './list.js';
+import { deleteKeyOperation, type DeleteCommand } from './delete.js';
+import { buildRangeQuery } from './list.js';
 
 export interface DeleteRangeCommand {
   type: 'deleteRange';
@@ -41,7 +41,7 @@ const pageRows = 500;
 /** Maximum number of owner keys whose deletion is postponed until the rest of the range has been deleted. */
 const postponedMax = 5_000;
 
-export const deleteRange: Operation<DeleteRangeCommand, DeleteRangeResult> = {
+export const deleteRangeOperation: Operation<DeleteRangeCommand, DeleteRangeResult> = {
   access: 'write',
   isLongRunning: true,
 
@@ -69,7 +69,7 @@ class RangeDeletion {
 
   deletePage(start: Uint8Array): void {
     const { store } = this.context;
-    store.list(rangeQuery({ ...this.range, start }, pageRows, 'keys'), (page) => {
+    store.list(buildRangeQuery({ ...this.range, start }, pageRows, 'keys'), (page) => {
       if (page.type !== 'found') return this.stop(page);
       const [first, last] = [page.rows[0], page.rows.at(-1)];
       if (first === undefined || last === undefined) return this.afterPage(page.next);
@@ -99,7 +99,7 @@ class RangeDeletion {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: () => 1,
       run: (command, _index, onItemDone) =>
-        this.context.run(deleteKey, command, this.caller, (result) => {
+        this.context.run(deleteKeyOperation, command, this.caller, (result) => {
           this.count(result);
           onItemDone();
         }),
@@ -139,7 +139,7 @@ function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
   };
   // The delimiter collapses the internal rows of one owner.
   const grouping = { prefix: allDependentRecordsRange.start, delimiter: Uint8Array.of(0) };
-  return { ...rangeQuery(range, 2 * pageRows, 'keys'), ...grouping };
+  return { ...buildRangeQuery(range, 2 * pageRows, 'keys'), ...grouping };
 }
 
 function deletionOf({ key, version }: RangeRow): DeleteCommand {

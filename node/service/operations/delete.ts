@@ -5,7 +5,7 @@ import { permissionsOfWrite, type Delete } from '../write.js';
 
 export type DeleteCommand = Delete & IdempotentCommand;
 
-export const deleteKey: Operation<DeleteCommand, WriteResult> = {
+export const deleteKeyOperation: Operation<DeleteCommand, WriteResult> = {
   access: 'write',
 
   permissions: permissionsOfWrite,

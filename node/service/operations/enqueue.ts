@@ -5,9 +5,9 @@ import type { TransactionOperation } from '../../../core/protocol/model/transact
 import type { Operation, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
-  defaultOperationFields,
+  transactionOpDefaults,
   runTransaction,
-  missingResultFailure,
+  incompleteResultFailure,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
@@ -36,22 +36,22 @@ export function permissionsOfEnqueue({ key }: EnqueueFields): RequiredPermission
 }
 
 /** Returns the transaction operations of an enqueue. */
-export function operationsOfEnqueue(job: EnqueueFields): TransactionOperation[] {
+export function buildEnqueueOperations(job: EnqueueFields): TransactionOperation[] {
   const { key, value, contentType, delayMs } = job;
-  return [{ ...defaultOperationFields, type: 'append', key, value, contentType, by: delayMs }];
+  return [{ ...transactionOpDefaults, type: 'append', key, value, contentType, by: delayMs }];
 }
 
-export const enqueue: Operation<EnqueueCommand, EnqueueResult> = {
+export const enqueueJobOperation: Operation<EnqueueCommand, EnqueueResult> = {
   access: 'write',
   validate: ({ key }, where) => checkQueueName(key, 'key', where),
   permissions: permissionsOfEnqueue,
 
   run(command, caller, context, done) {
-    const transaction = { conditions: [], operations: operationsOfEnqueue(command), reads: [] };
+    const transaction = { conditions: [], operations: buildEnqueueOperations(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
-      if (result.type !== 'applied') return done(result.type === 'unchanged' ? missingResultFailure : result);
+      if (result.type !== 'applied') return done(result.type === 'unchanged' ? incompleteResultFailure : result);
       const [job] = result.rows;
-      done(job === undefined ? missingResultFailure : { ...result, job: job.key });
+      done(job === undefined ? incompleteResultFailure : { ...result, job: job.key });
     });
   },
 };

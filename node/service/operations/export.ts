@@ -1,20 +1,20 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
-import { positionAfterKey } from '../../../core/protocol/model/key-range.js';
-import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
+import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import {
-  concurrentReadsMax,
+  maxConcurrentTtlReads,
   listWithExpiry,
   readJobDelays,
   createPageReader,
   readRemainingTtl,
-  toNotApplied,
+  unwrapReadFailure,
   type RowWithExpiry,
   type PageReader,
 } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { valueFields } from '../../../platform/value-fields.js';
+import { toJsonValueFields } from '../../../platform/value-fields.js';
 import { formatVersion } from '../versions.js';
 import { decodeKey } from '../json-fields.js';
 
@@ -40,15 +40,15 @@ export interface ExportPage {
   readAfter: (key: Uint8Array) => Promise<ExportResult>;
 }
 
-export type ExportResult = ExportPage | NotApplied;
+export type ExportResult = ExportPage | NotAppliedOutcome;
 
-export const exportKeys: Operation<ExportCommand, ExportResult> = {
+export const exportKeysOperation: Operation<ExportCommand, ExportResult> = {
   access: 'read',
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
   run(command, caller, context, done) {
-    void readPage(command, caller, context).catch(toNotApplied).then(done);
+    void readPage(command, caller, context).catch(unwrapReadFailure).then(done);
   },
 };
 
@@ -77,8 +77,8 @@ async function readPage(
     return remainingMs === null ? [] : [formatRow(row, remainingMs, delays.get(row), wallMs)];
   });
   const readAfter = (key: Uint8Array) => {
-    const range = { ...query.range, start: positionAfterKey(key) };
-    return readPage({ ...command, query: { ...query, range } }, caller, context).catch(toNotApplied);
+    const range = { ...query.range, start: rangeBoundAfterKey(key) };
+    return readPage({ ...command, query: { ...query, range } }, caller, context).catch(unwrapReadFailure);
   };
   return { type: 'found', rows, omitted: page.rows.length - included.length, after: page.after, readAfter };
 }
@@ -99,7 +99,7 @@ async function readOwners(store: PageReader, rows: RowWithExpiry[]): Promise<Map
     if (owners.delete(toKeyString(key))) times.set(toKeyString(key), remainingMs);
   const remaining = [...owners];
   while (remaining.length > 0) {
-    const group = remaining.splice(0, concurrentReadsMax);
+    const group = remaining.splice(0, maxConcurrentTtlReads);
     await Promise.all(
       group.map(async ([name, owner]) => times.set(name, await readRemainingTtl(store, owner))),
     );
@@ -123,7 +123,7 @@ function formatRow(
   const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
   return {
     key: decodeKey(key),
-    ...valueFields(value),
+    ...toJsonValueFields(value),
     contentType: contentType === '' ? undefined : contentType,
     version: version === null ? undefined : formatVersion(version),
     owner: owner === undefined ? undefined : decodeKey(owner),

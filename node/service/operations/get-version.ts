@@ -2,7 +2,7 @@
 import type { Row, Version } from '../../../core/protocol/model/operation.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { matchesVersionList } from '../versions.js';
-import { applyConditions, type ReadConditions, type ReadResult } from './get.js';
+import { evaluateReadConditions, type ReadConditions, type ReadResult } from './get.js';
 
 export interface GetVersionCommand extends ReadConditions {
   type: 'getVersion';
@@ -21,7 +21,7 @@ export type GetVersionResult =
    */
   | { type: 'noValue'; cause: 'deleted' | 'otherKey' | 'compacted' };
 
-export const getVersion: Operation<GetVersionCommand, GetVersionResult> = {
+export const getVersionOperation: Operation<GetVersionCommand, GetVersionResult> = {
   access: 'read',
 
   permissions: ({ key }) => [{ verb: 'read', keys: key }],
@@ -39,7 +39,7 @@ export const getVersion: Operation<GetVersionCommand, GetVersionResult> = {
 };
 
 function found(command: GetVersionCommand, row: Row): ReadResult {
-  return applyConditions(command, { type: 'found', row, valueBytes: row.value.length, staleMs: null });
+  return evaluateReadConditions(command, { type: 'found', row, valueBytes: row.value.length, staleMs: null });
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Reads one key, optionally with its remaining TTL, or after waiting for a change. */
 import type {
   Consistency,
-  NotApplied,
+  NotAppliedOutcome,
   Row,
   Version,
   WriteOutcome,
@@ -10,12 +10,12 @@ import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import {
   decodeTransactionOutcome,
-  transactionOperation,
-  remainingTtlTransaction,
+  encodeTransactionWrite,
+  buildTtlReadTransaction,
 } from '../store-operations.js';
 import { matchesVersionList, type VersionList } from '../versions.js';
-import { malformedQuery } from '../write.js';
-import { notApplied } from '../../../core/replication/primary/admission.js';
+import { malformedQueryError } from '../write.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
 
 export interface ReadConditions {
   /** The read fails unless the key has one of these versions. */
@@ -49,7 +49,7 @@ interface ReadMetadata {
 
 /** The result of a read, before its conditions are evaluated. */
 type KeyState =
-  (ReadMetadata & ({ type: 'found'; row: Row; valueBytes: number } | { type: 'missing' })) | NotApplied;
+  (ReadMetadata & ({ type: 'found'; row: Row; valueBytes: number } | { type: 'missing' })) | NotAppliedOutcome;
 
 export type ReadResult =
   KeyState | (ReadMetadata & { type: 'notModified' | 'preconditionFailed'; current: Version | null });
@@ -62,14 +62,14 @@ export function createGetCommand(key: Uint8Array): GetCommand {
   return { type: 'get', key, consistency: 'linearizable', ...options, ifMatch: null, ifNoneMatch: null };
 }
 
-export const get: Operation<GetCommand, GetResult> = {
+export const getKeyOperation: Operation<GetCommand, GetResult> = {
   access: 'read',
 
   validate({ consistency, minVersion, includeTtl, waitMs }, where) {
     if (waitMs > 0 && consistency === 'eventual')
-      throw malformedQuery('wait cannot be combined with consistency=eventual', where);
+      throw malformedQueryError('wait cannot be combined with consistency=eventual', where);
     if (includeTtl && (waitMs > 0 || minVersion !== null || consistency === 'eventual'))
-      throw malformedQuery('includeTtl cannot be combined with consistency, minVersion or wait', where);
+      throw malformedQueryError('includeTtl cannot be combined with consistency, minVersion or wait', where);
   },
 
   permissions: ({ key }) => [{ verb: 'read', keys: key }],
@@ -85,11 +85,11 @@ function read(command: GetCommand, { store }: OperationContext, done: (result: R
   const { key, consistency, minVersion, headOnly } = command;
   const operation = { key, consistency, minVersion, headOnly };
   if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
-  else store.read(operation, (outcome) => done(applyConditions(command, outcome)));
+  else store.read(operation, (outcome) => done(evaluateReadConditions(command, outcome)));
 }
 
 /** Evaluates a read's `ifMatch` and `ifNoneMatch` conditions, and returns the final result. */
-export function applyConditions({ ifMatch, ifNoneMatch }: ReadConditions, state: KeyState): ReadResult {
+export function evaluateReadConditions({ ifMatch, ifNoneMatch }: ReadConditions, state: KeyState): ReadResult {
   if (state.type === 'notApplied') return state;
   const current = state.type === 'found' ? state.row.version : null;
   const { staleMs, expiresInMs } = state;
@@ -120,15 +120,15 @@ function readWithExpiry(
   context: OperationContext,
   done: (result: ReadResult) => void,
 ): void {
-  const transaction = remainingTtlTransaction(command.key, [command.key]);
-  const operation = transactionOperation(transaction, '', context.limits);
-  context.write(caller, operation, (outcome) => done(applyConditions(command, stateOf(outcome))));
+  const transaction = buildTtlReadTransaction(command.key, [command.key]);
+  const operation = encodeTransactionWrite(transaction, '', context.limits);
+  context.write(caller, operation, (outcome) => done(evaluateReadConditions(command, stateOf(outcome))));
 }
 
 function stateOf(outcome: WriteOutcome): KeyState {
   if (outcome.type === 'notApplied') return outcome;
   const { rows: [row] = [], numbers: [remainingMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
-  if (row === undefined) return notApplied('unavailable', 'the primary did not respond');
+  if (row === undefined) return notAppliedOutcome('unavailable', 'the primary did not respond');
   const { version, contentType, value } = row;
   if (version === null) return { type: 'missing', staleMs: null };
   const metadata = remainingMs < 0 ? { staleMs: null } : { staleMs: null, expiresInMs: remainingMs };

@@ -5,7 +5,7 @@ import type {
   HistoryResult,
   HistoricalVersion,
 } from '../../../core/protocol/messages/history-message.js';
-import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { formatVersion } from '../versions.js';
@@ -21,7 +21,7 @@ export interface HistoryCommand {
  * The version history of a key. If requested, `expiring` contains the versions that had a TTL or an owner
  * key.
  */
-export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
+export type VersionHistoryResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /**
  * Weight of one history lookup against the batch concurrency limit, where a write counts as 1. With the
@@ -30,7 +30,7 @@ export type VersionsResult = HistoryResult & { expiring?: ReadonlySet<Historical
  */
 const lookupWeight = 64;
 
-export const history: Operation<HistoryCommand, VersionsResult> = {
+export const keyHistoryOperation: Operation<HistoryCommand, VersionHistoryResult> = {
   access: 'read',
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.key }],
@@ -53,10 +53,10 @@ function findExpiring(
   key: Uint8Array,
   changes: readonly HistoricalVersion[],
   { store }: OperationContext,
-  done: (expiring: Set<HistoricalVersion> | NotApplied) => void,
+  done: (expiring: Set<HistoricalVersion> | NotAppliedOutcome) => void,
 ): void {
   const expiring = new Set<HistoricalVersion>();
-  let failure: NotApplied | null = null;
+  let failure: NotAppliedOutcome | null = null;
   const query = { key: expiryRecordKey(key), throughSeq: 0, limit: 1, hasValues: false };
   const puts = changes.filter(({ isDelete }) => !isDelete);
   new KeyOrderedBatchExecutor(puts, {

@@ -3,16 +3,16 @@ import type { TransactionOperation } from '../../../core/protocol/model/transact
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   toTransactionConditions,
-  defaultOperationFields,
+  transactionOpDefaults,
   runTransaction,
-  missingResultFailure,
+  incompleteResultFailure,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
 import {
-  checkExpiringKey,
+  checkKeyLengthForTtl,
   checkTransactionalCondition,
-  permissionsOfUpdate,
+  readWritePermissionsOf,
   type Condition,
 } from '../write.js';
 
@@ -37,26 +37,26 @@ export type IncrementResult = (AppliedWrite & { value: number | undefined }) | T
 /** Throws `KvorumError` if an increment is invalid. */
 export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where: string | null): void {
   checkTransactionalCondition(condition, where);
-  if (ttlMs !== null) checkExpiringKey(key, where);
+  if (ttlMs !== null) checkKeyLengthForTtl(key, where);
 }
 
 /** Returns the transaction operations of an increment. */
-export function operationsOfIncrement({ key, by, min, max, ttlMs }: IncrementFields): TransactionOperation[] {
-  const add: TransactionOperation = { ...defaultOperationFields, type: 'increment', key, by, min, max };
-  return ttlMs === null ? [add] : [add, { ...defaultOperationFields, type: 'limit', key, by: ttlMs }];
+export function buildIncrementOperations({ key, by, min, max, ttlMs }: IncrementFields): TransactionOperation[] {
+  const add: TransactionOperation = { ...transactionOpDefaults, type: 'increment', key, by, min, max };
+  return ttlMs === null ? [add] : [add, { ...transactionOpDefaults, type: 'limit', key, by: ttlMs }];
 }
 
-export const increment: Operation<IncrementCommand, IncrementResult> = {
+export const incrementKeyOperation: Operation<IncrementCommand, IncrementResult> = {
   access: 'write',
   validate: checkIncrement,
-  permissions: permissionsOfUpdate,
+  permissions: readWritePermissionsOf,
 
   run(command, caller, context, done) {
     const conditions = toTransactionConditions(command.key, command.condition);
-    const transaction = { conditions, operations: operationsOfIncrement(command), reads: [] };
+    const transaction = { conditions, operations: buildIncrementOperations(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
       if (result.type === 'applied') done({ ...result, value: result.numbers[0] });
-      else done(result.type === 'unchanged' ? missingResultFailure : result);
+      else done(result.type === 'unchanged' ? incompleteResultFailure : result);
     });
   },
 };

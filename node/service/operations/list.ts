@@ -1,10 +1,10 @@
 /** Lists or counts the keys in a range. */
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
-import type { NotApplied } from '../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
-import { lastKeyOf, listWithExpiry, createPageReader, type PageWithExpiry } from '../list-with-expiry.js';
+import { nextPageAfterKey, listWithExpiry, createPageReader, type PageWithExpiry } from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
-import { malformedQuery } from '../write.js';
+import { malformedQueryError } from '../write.js';
 
 /** Maximum total size of the values in one page of a listing, in bytes. */
 export const pageBytesMax = 8 * 1024 * 1024;
@@ -16,22 +16,22 @@ export interface ListCommand {
   includeTtl: boolean;
 }
 
-export type ListResult = (PageWithExpiry & { count?: number }) | NotApplied;
+export type ListResult = (PageWithExpiry & { count?: number }) | NotAppliedOutcome;
 
 const noBytes = new Uint8Array(0);
 
 /** Returns the query for a linearizable, ascending listing without a delimiter. */
-export function rangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['wanted']): RangeQuery {
+export function buildRangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['wanted']): RangeQuery {
   const flat = { isReverse: false, delimiter: noBytes, prefix: noBytes };
   return { ...flat, consistency: 'linearizable', range, limit, wanted, bytesMax: pageBytesMax };
 }
 
-export const list: Operation<ListCommand, ListResult> = {
+export const listKeysOperation: Operation<ListCommand, ListResult> = {
   access: 'read',
 
   validate({ query: { delimiter, wanted, consistency }, includeTtl }, where) {
     if (includeTtl && (delimiter.length > 0 || wanted === 'count' || consistency === 'eventual'))
-      throw malformedQuery('includeTtl cannot be combined with count, delimiter or consistency', where);
+      throw malformedQueryError('includeTtl cannot be combined with count, delimiter or consistency', where);
   },
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
@@ -39,7 +39,7 @@ export const list: Operation<ListCommand, ListResult> = {
   run({ query, includeTtl }, caller, context, done) {
     if (includeTtl) return void listWithExpiry(createPageReader(caller, context), query).then(done);
     context.store.list(query, (result) =>
-      done(result.type === 'found' ? { ...result, after: lastKeyOf(result) } : result),
+      done(result.type === 'found' ? { ...result, after: nextPageAfterKey(result) } : result),
     );
   },
 };

@@ -6,8 +6,8 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
-import { checkPut, isIfAbsent, malformedQuery, permissionsOfWrite, type Put } from '../write.js';
-import { renew, type RenewResult } from './renew.js';
+import { checkPut, requiresAbsentKey, malformedQueryError, permissionsOfWrite, type Put } from '../write.js';
+import { renewTtlOperation, type RenewResult } from './renew.js';
 import type { WriteCallback } from '../../../core/replication/state/effect.js';
 
 export interface PutCommand extends Put, IdempotentCommand {
@@ -22,13 +22,13 @@ export interface PutCommand extends Put, IdempotentCommand {
 type Attempt = WriteResult | { type: 'lockLost' };
 export type PutResult = WaitResult<Attempt>;
 
-export const put: Operation<PutCommand, PutResult> = {
+export const putKeyOperation: Operation<PutCommand, PutResult> = {
   access: 'write',
 
   validate(command, where) {
     checkPut(command, where);
-    if (command.waitMs !== null && (command.expiry === null || !isIfAbsent(command.condition)))
-      throw malformedQuery('wait acquires a lock, so it requires ttl and If-None-Match: *', where);
+    if (command.waitMs !== null && (command.expiry === null || !requiresAbsentKey(command.condition)))
+      throw malformedQueryError('wait acquires a lock, so it requires ttl and If-None-Match: *', where);
   },
 
   permissions: permissionsOfWrite,
@@ -68,12 +68,12 @@ function putWithExpiry(
   context.write(caller, operation, (outcome) => {
     const result = toWriteResult(command, outcome);
     if (result.type !== 'applied' || !result.replayed || expiry?.type !== 'ttl') return done(result);
-    if (!isIfAbsent(condition) && isRuleEnabled('retry-returns-first-result')) return done(result);
+    if (!requiresAbsentKey(condition) && isRuleEnabled('retry-returns-first-result')) return done(result);
     // This is a retry of a request that acquired a lock. The client counts the TTL from its latest attempt, so
     // without a renewal it could rely on a lock that expires sooner, or that another client already holds.
     const renewal = { key, version: result.version, ttlMs: expiry.ttlMs, idempotencyKey: '' };
     const onRenewed = (renewed: RenewResult) => done(toLockResult(result, renewed));
-    renew.run({ type: 'renew', ...renewal }, caller, context, onRenewed);
+    renewTtlOperation.run({ type: 'renew', ...renewal }, caller, context, onRenewed);
   });
 }
 

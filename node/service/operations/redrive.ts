@@ -1,11 +1,11 @@
 /** Moves one dead-lettered job back to its queue. */
-import { originalJobKey } from '../../../core/protocol/model/queue.js';
+import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
-  toTransactionEvaluation,
-  defaultOperationFields,
-  transactionOperation,
-  missingResultFailure,
+  classifyTransactionOutcome,
+  transactionOpDefaults,
+  encodeTransactionWrite,
+  incompleteResultFailure,
   type AppliedWrite,
   type StoreFailure,
 } from '../store-operations.js';
@@ -29,12 +29,12 @@ export type RedriveResult =
   (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;
 
 function targetOf(key: Uint8Array): Uint8Array {
-  const original = originalJobKey(key);
+  const original = deadLetterToJobKey(key);
   if (original !== null) return original;
   throw notAppliedError('malformed-key', 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
 }
 
-export const redrive: Operation<RedriveCommand, RedriveResult> = {
+export const redriveJobsOperation: Operation<RedriveCommand, RedriveResult> = {
   access: 'write',
 
   validate: ({ key }) => void targetOf(key),
@@ -48,16 +48,16 @@ export const redrive: Operation<RedriveCommand, RedriveResult> = {
   ],
 
   run({ key, idempotencyKey }, caller, context, done) {
-    const operations = [{ ...defaultOperationFields, type: 'redrive', key } as const];
+    const operations = [{ ...transactionOpDefaults, type: 'redrive', key } as const];
     const transaction = { conditions: [], operations, reads: [] };
-    const operation = transactionOperation(transaction, idempotencyKey, context.limits);
+    const operation = encodeTransactionWrite(transaction, idempotencyKey, context.limits);
     operation.headOnly = true;
     context.write(caller, operation, (outcome) => {
-      const result = toTransactionEvaluation(outcome);
+      const result = classifyTransactionOutcome(outcome);
       if (result.type === 'applied') done({ ...result, job: targetOf(key) });
       else if (result.type === 'rejected')
         done({ type: result.rows?.[0]?.version === null ? 'absent' : 'blocked' });
-      else done(result.type === 'unchanged' ? missingResultFailure : result);
+      else done(result.type === 'unchanged' ? incompleteResultFailure : result);
     });
   },
 };

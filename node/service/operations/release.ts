@@ -1,17 +1,17 @@
 /** Ends the claim on a job without completing it. */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
-import { originalJobKey } from '../../../core/protocol/model/queue.js';
-import { defaultRetryPolicy, maxAttemptsLimit } from '../../../core/protocol/model/retry-policy.js';
+import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
+import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
-  defaultOperationFields,
+  transactionOpDefaults,
   runTransaction,
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
-import { checkExpiringKey, malformedQuery, permissionsOfUpdate } from '../write.js';
+import { checkKeyLengthForTtl, malformedQueryError, readWritePermissionsOf } from '../write.js';
 
 export interface ReleaseCommand extends IdempotentCommand {
   type: 'release';
@@ -46,7 +46,7 @@ export type ReleaseResult =
 const flag = Uint8Array.of(1);
 
 function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOperation {
-  const operation = { ...defaultOperationFields, key };
+  const operation = { ...transactionOpDefaults, key };
   if (retry === 'cancel') return { ...operation, type: 'release', value: flag };
   if (retry !== 'backoff') return { ...operation, type: retry === 0 ? 'release' : 'defer', by: retry };
   // A primary on release 0.2.0 ignores the flag, and applies the fixed delay.
@@ -54,20 +54,20 @@ function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOpe
   return { ...operation, type: 'defer', value: flag, by, min: minAttempt ?? null };
 }
 
-export const release: Operation<ReleaseCommand, ReleaseResult> = {
+export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {
   access: 'write',
 
   validate(command, where) {
     const { minAttempt, retry } = command;
-    const problem = `minAttempt requires release=backoff, and must be from 1 to ${maxAttemptsLimit}`;
-    if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAttemptsLimit))
-      throw malformedQuery(problem, where);
+    const problem = `minAttempt requires release=backoff, and must be from 1 to ${maxAllowedJobAttempts}`;
+    if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAllowedJobAttempts))
+      throw malformedQueryError(problem, where);
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
-    if (operationOf(command).type === 'defer') checkExpiringKey(command.key, where);
+    if (operationOf(command).type === 'defer') checkKeyLengthForTtl(command.key, where);
   },
 
   // A move to the dead-letter queue was authorized with the claim, which needs the whole queue.
-  permissions: permissionsOfUpdate,
+  permissions: readWritePermissionsOf,
 
   run(command, caller, context, done) {
     const { key, version, idempotencyKey } = command;
@@ -88,6 +88,6 @@ export const release: Operation<ReleaseCommand, ReleaseResult> = {
  * to the request only by a checksum, which a client can forge to obtain the key of another client's job.
  */
 function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
-  const original = originalJobKey(deadLetter);
+  const original = deadLetterToJobKey(deadLetter);
   return original !== null && toKeyString(original) === toKeyString(job);
 }

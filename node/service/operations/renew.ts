@@ -5,15 +5,15 @@
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
-  singleKeyTransaction,
-  defaultOperationFields,
+  buildSingleKeyTransaction,
+  transactionOpDefaults,
   decodeTransactionOutcome,
   type AppliedWrite,
   type PreconditionFailed,
   type StoreFailure,
 } from '../store-operations.js';
 import { matchesVersionList } from '../versions.js';
-import { checkExpiringKey, permissionsOfUpdate, type Condition } from '../write.js';
+import { checkKeyLengthForTtl, readWritePermissionsOf, type Condition } from '../write.js';
 
 export interface RenewCommand extends IdempotentCommand {
   type: 'renew';
@@ -30,18 +30,18 @@ export interface RenewCommand extends IdempotentCommand {
  */
 export type RenewResult = AppliedWrite | PreconditionFailed | StoreFailure;
 
-export const renew: Operation<RenewCommand, RenewResult> = {
+export const renewTtlOperation: Operation<RenewCommand, RenewResult> = {
   access: 'write',
 
-  validate: ({ key }, where) => checkExpiringKey(key, where),
+  validate: ({ key }, where) => checkKeyLengthForTtl(key, where),
 
-  permissions: permissionsOfUpdate,
+  permissions: readWritePermissionsOf,
 
   run(command, caller, context, done) {
     const { key, ttlMs, idempotencyKey } = command;
-    const expire = { ...defaultOperationFields, type: 'expire', key, by: ttlMs } as const;
+    const expire = { ...transactionOpDefaults, type: 'expire', key, by: ttlMs } as const;
     const condition = conditionOf(command);
-    const operation = singleKeyTransaction(key, condition, [expire], idempotencyKey, context.limits);
+    const operation = buildSingleKeyTransaction(key, condition, [expire], idempotencyKey, context.limits);
     context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
   },
 };

@@ -6,7 +6,7 @@ import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import {
-  transactionFormat,
+  transactionDataFormat,
   transactionItemsMax,
   type Transaction,
   type TransactionOperation,
@@ -14,20 +14,20 @@ import {
 } from '../../../core/protocol/model/transaction.js';
 import { hashTagOf } from '../../../core/ring/hash.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
-import { checkPut, checkQueueName, permissionsOfWrite, permissionsOfUpdate, type Write } from '../write.js';
-import { malformedBody, notAppliedError } from '../json-fields.js';
+import { checkPut, checkQueueName, permissionsOfWrite, readWritePermissionsOf, type Write } from '../write.js';
+import { malformedBodyError, notAppliedError } from '../json-fields.js';
 import {
-  defaultOperationFields,
-  idempotencyConflict,
-  operationsOfPut,
+  transactionOpDefaults,
+  idempotencyConflictResult,
+  buildPutOperations,
   runTransaction,
   toTransactionConditions,
   type AppliedWrite,
   type CommittedTransaction,
   type TransactionFailure,
 } from '../store-operations.js';
-import { operationsOfEnqueue, permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
-import { checkIncrement, operationsOfIncrement, type IncrementFields } from './increment.js';
+import { buildEnqueueOperations, permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
+import { checkIncrement, buildIncrementOperations, type IncrementFields } from './increment.js';
 
 export type TransactionWrite = Write | IncrementFields | EnqueueFields;
 
@@ -58,9 +58,9 @@ interface Output {
  */
 export type TransactionResult = ((AppliedWrite | { type: 'unchanged' }) & Output) | TransactionFailure;
 
-export const transaction: Operation<TransactionCommand, TransactionResult> = {
+export const runTransactionOperation: Operation<TransactionCommand, TransactionResult> = {
   access: 'write',
-  dataFormat: transactionFormat,
+  dataFormat: transactionDataFormat,
 
   validate(command) {
     for (const [index, write] of command.writes.entries()) {
@@ -87,13 +87,13 @@ export const transaction: Operation<TransactionCommand, TransactionResult> = {
 
 function permissionsOf(write: TransactionWrite): RequiredPermission[] {
   if (write.type === 'enqueue') return permissionsOfEnqueue(write);
-  return write.type === 'increment' ? permissionsOfUpdate(write) : permissionsOfWrite(write);
+  return write.type === 'increment' ? readWritePermissionsOf(write) : permissionsOfWrite(write);
 }
 
 function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
-  if (write.type === 'put') return operationsOfPut(write, wallMs);
-  if (write.type === 'delete') return [{ ...defaultOperationFields, type: 'delete', key: write.key }];
-  return write.type === 'enqueue' ? operationsOfEnqueue(write) : operationsOfIncrement(write);
+  if (write.type === 'put') return buildPutOperations(write, wallMs);
+  if (write.type === 'delete') return [{ ...transactionOpDefaults, type: 'delete', key: write.key }];
+  return write.type === 'enqueue' ? buildEnqueueOperations(write) : buildIncrementOperations(write);
 }
 
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
@@ -114,7 +114,7 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
   const [first] = keys;
-  if (first === undefined) throw malformedBody('the body', 'a transaction must specify at least one key');
+  if (first === undefined) throw malformedBodyError('the body', 'a transaction must specify at least one key');
   const tag = hashTagOf(first);
   const sharesTag = tag !== null && keys.every((key) => hashTagOf(key) === tag);
   const problem = 'all keys need the same {tag}, such as {order-7}:state and {order-7}:cart';
@@ -122,7 +122,7 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
     throw notAppliedError('hash-tag-mismatch', problem);
   // The key of an enqueue is a queue, and each one writes a new key.
   const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
-  if (new Set(written).size < written.length) throw malformedBody('do', 'a key must not be written twice');
+  if (new Set(written).size < written.length) throw malformedBodyError('do', 'a key must not be written twice');
 }
 
 /** Throws if the transaction has too many parts for it, or its result, to be encoded. */
@@ -136,7 +136,7 @@ function checkCounts(command: TransactionCommand): void {
   ] as const;
   for (const [count, items] of counts)
     if (count > transactionItemsMax)
-      throw malformedBody('the body', `it has ${count} ${items}, the limit is ${transactionItemsMax}`);
+      throw malformedBodyError('the body', `it has ${count} ${items}, the limit is ${transactionItemsMax}`);
 }
 
 function outputOf({ operations, reads }: Transaction, result: CommittedTransaction): TransactionResult {
@@ -147,7 +147,7 @@ function outputOf({ operations, reads }: Transaction, result: CommittedTransacti
     return requested !== undefined && Buffer.compare(returned, requested) === 0;
   };
   // An unscoped idempotency record has a checksum that can be forged, so it may hold another client's rows.
-  if (!result.rows.every(isRequested)) return idempotencyConflict;
+  if (!result.rows.every(isRequested)) return idempotencyConflictResult;
   const numbered = operations.filter(({ type }) => type === 'increment' || type === 'keep');
   return {
     ...result,

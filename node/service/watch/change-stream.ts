@@ -10,7 +10,7 @@ import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import type { Watch, WatchSink } from '../../ports.js';
 import type { Change } from '../../cluster/watch/change.js';
 import { formatCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
-import { InitialListing } from './initial-listing.js';
+import { WatchInitialListing } from './initial-listing.js';
 import type { WatchScope } from './watch-command.js';
 
 /**
@@ -41,7 +41,7 @@ export interface ChangeSink {
 
 export class ChangeStream implements WatchSink {
   private watch: Watch;
-  private listing: InitialListing | null = null;
+  private listing: WatchInitialListing | null = null;
   private phase: 'starting' | 'listing' | 'following' | 'closed' = 'starting';
   private needsListing: boolean;
 
@@ -140,7 +140,7 @@ export class ChangeStream implements WatchSink {
   private startListing(): void {
     this.phase = 'listing';
     this.needsListing = false;
-    const listing = new InitialListing(this.scope, this.watch.positions(), {
+    const listing = new WatchInitialListing(this.scope, this.watch.positions(), {
       rows: (rows) => this.sink.rows(rows, this.resetCursor()),
       completed: () => this.watch.resume(),
       failed: () => this.ended(),

@@ -5,8 +5,8 @@
  */
 import { toKeyString } from '../../../core/protocol/wire/entry.js';
 import {
-  positionAfterKey,
-  remainingRange,
+  rangeBoundAfterKey,
+  unreadKeyRange,
   rangeOfPrefix,
   type KeyRange,
 } from '../../../core/protocol/model/key-range.js';
@@ -15,7 +15,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { thresholds } from '../../../core/thresholds.js';
 import type { Change } from '../../cluster/watch/change.js';
 import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
-import { rangeQuery } from '../operations/list.js';
+import { buildRangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
 
 const pageBytesMax = 256 * 1024;
@@ -45,7 +45,7 @@ function withoutOverlaps(filters: Filters): Filters {
   );
 }
 
-export class InitialListing {
+export class WatchInitialListing {
   isFinished = false;
   /**
    * For each key that was written between the start of the watch and the listing, the sequence number of the
@@ -66,7 +66,7 @@ export class InitialListing {
     private readonly sink: ListingSink,
   ) {
     this.ranges = withoutOverlaps(scope.command.watched).map(({ bytes, isPrefix }) => ({
-      range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: positionAfterKey(bytes) },
+      range: isPrefix ? rangeOfPrefix(bytes) : { start: bytes, end: rangeBoundAfterKey(bytes) },
       prefix: bytes,
     }));
   }
@@ -98,7 +98,7 @@ export class InitialListing {
     this.isReading = true;
     const { store, command } = this.scope;
     const { range, prefix } = next;
-    const query = rangeQuery(range, thresholds.watchListingRows, command.hasValues ? 'values' : 'keys');
+    const query = buildRangeQuery(range, thresholds.watchListingRows, command.hasValues ? 'values' : 'keys');
     store.list({ ...query, prefix, bytesMax: pageBytesMax }, (result) => {
       this.isReading = false;
       if (this.isFinished) return;
@@ -106,7 +106,7 @@ export class InitialListing {
       this.failingSince = Infinity;
       this.ranges.shift();
       if (result.next !== null)
-        this.ranges.unshift({ range: remainingRange(range, result.next, false), prefix });
+        this.ranges.unshift({ range: unreadKeyRange(range, result.next, false), prefix });
       for (const row of result.rows) this.record(row);
       if (result.rows.length > 0 && !this.sink.rows(result.rows)) this.isPaused = true;
       this.readPage();

@@ -62,7 +62,7 @@ export function permissionsOfWatch({ watched }: WatchCommand): readonly Required
  *
  * @throws KvorumError if the command is invalid, or if the worker has no ring.
  */
-export function resolveWatch(command: WatchCommand, ring: RingRecord | null): ResolvedWatch {
+export function resolveWatchPositions(command: WatchCommand, ring: RingRecord | null): ResolvedWatch {
   if (command.isInitial && command.waitMs !== null)
     throw invalidWatchError(
       'initial cannot be combined with wait; get a cursor with wait=0, then list the keys',

@@ -2,15 +2,15 @@
  * Queue of log commands waiting for the disk, grouped in submission order into batches of one transaction
  * each.
  */
-import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
 
 export interface LogBatch {
-  commands: LogCommand[];
+  commands: LogWriterCommand[];
   /**
    * The callers whose commands are in this batch, in submission order. `count` is the number of commands that
    * a caller submitted, and `done` receives their results.
    */
-  submitted: { count: number; done: (results: LogResult[]) => void }[];
+  submitted: { count: number; done: (results: LogWriterResult[]) => void }[];
   bytes: number;
   /** Reads to run after this batch commits and before the next one does. */
   reads: (() => void)[];
@@ -31,7 +31,7 @@ export class LogBatchQueue {
   /** Total size of all queued batches. */
   bytes = 0;
 
-  add(commands: readonly LogCommand[], done: (results: LogResult[]) => void): void {
+  add(commands: readonly LogWriterCommand[], done: (results: LogWriterResult[]) => void): void {
     const last = this.waiting.at(-1);
     const batch = last !== undefined && isOpen(last) ? last : this.startBatch();
     let bytes = commandBytes * commands.length;

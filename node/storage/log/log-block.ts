@@ -24,7 +24,7 @@ import { DataLossError } from '../storage-error.js';
 export const blockBytes = 4_048;
 export const blockHeaderBytes = 20;
 export const entryDescriptorBytes = 21;
-export const blockFormat = 1;
+export const logBlockFormatVersion = 1;
 const checksumOffset = 16;
 /** Number of bytes in a block that are available for log entries and their descriptors. */
 const payloadBytes = blockBytes - blockHeaderBytes;
@@ -87,7 +87,7 @@ function headerChecksum(block: Uint8Array, items: number): number {
 }
 
 function writeHeader(block: Uint8Array, header: BlockHeader): void {
-  block[0] = blockFormat;
+  block[0] = logBlockFormatVersion;
   setUint56(block, 1, header.record);
   setUint16(block, 8, header.piece);
   setUint16(block, 10, header.pieces);
@@ -271,7 +271,7 @@ function isValidBlock(block: Uint8Array): boolean {
   const items = getUint16(block, 12);
   return (
     block.length === blockBytes &&
-    block[0] === blockFormat &&
+    block[0] === logBlockFormatVersion &&
     items * entryDescriptorBytes <= payloadBytes &&
     getUint32(block, checksumOffset) === headerChecksum(block, items)
   );

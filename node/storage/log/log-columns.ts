@@ -6,7 +6,7 @@ import type {
   AcknowledgedPosition,
   BootRecord,
   EpochStart,
-  PeerBoot,
+  PeerBootRecord,
 } from '../../../core/protocol/messages/log-command.js';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
@@ -55,25 +55,25 @@ export interface ReplicaRow {
 type StoreFields = [string, string, number, number, number, number, Uint8Array | null];
 type ReplicaFields = [number, number, number, string, number, number, number, number, number, string];
 
-export type StoreColumns = [...StoreFields, number];
+export type StoreMetadataColumns = [...StoreFields, number];
 export type ReplicaColumns = [...ReplicaFields, number];
-export type PeerColumns = [id: string, storeId: string, bootCount: number, runId: string, checksum: number];
-export type OwnerColumns = [worker: string, home: string, changes: number, checksum: number];
-export type BootColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
+export type PeerBootColumns = [id: string, storeId: string, bootCount: number, runId: string, checksum: number];
+export type StoreOwnershipColumns = [worker: string, home: string, changes: number, checksum: number];
+export type BootRecordColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
 
-/** SQL that selects the {@link StoreColumns}. */
-export const selectStoreSql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version,
+/** SQL that selects the {@link StoreMetadataColumns}. */
+export const storeMetadataQuerySql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version,
   ring, checksum FROM store`;
 
 function assertIntact(isIntact: boolean, name: string, subject: string): void {
   if (!isIntact) throw new DataLossError(`${name}: the metadata row of ${subject} is corrupt`);
 }
 
-function storeChecksum(fields: StoreFields | StoreColumns): number {
+function storeChecksum(fields: StoreFields | StoreMetadataColumns): number {
   return checksumOfFields(fields.slice(0, 6) as (string | number)[], fields[6]);
 }
 
-export function encodeStoreRow(row: LocalStoreMetadataRow): StoreColumns {
+export function encodeStoreMetadataRow(row: LocalStoreMetadataRow): StoreMetadataColumns {
   const { storeId, clusterId, bootCount, leaseMs, ringVersion, ring } = row;
   const clean = row.endedCleanly ? 1 : 0;
   const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
@@ -81,7 +81,7 @@ export function encodeStoreRow(row: LocalStoreMetadataRow): StoreColumns {
 }
 
 /** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
-export function decodeStoreRow(columns: StoreColumns, name: string): LocalStoreMetadataRow {
+export function decodeStoreMetadataRow(columns: StoreMetadataColumns, name: string): LocalStoreMetadataRow {
   const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, storedChecksum] = columns;
   assertIntact(storedChecksum === storeChecksum(columns), name, 'the store');
   return { storeId, clusterId, bootCount, leaseMs, endedCleanly: clean === 1, ringVersion, ring };
@@ -125,7 +125,7 @@ export function decodeReplicaRow(columns: ReplicaColumns, name: string): Replica
   };
 }
 
-export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): PeerColumns {
+export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBootRecord): PeerBootColumns {
   return [id, storeId, bootCount, runId, checksumOfFields([id, storeId, bootCount, runId])];
 }
 
@@ -135,29 +135,29 @@ export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBoot): 
  * @param name - The file name for the error message.
  * @throws DataLossError if the row is corrupt.
  */
-export function decodePeerBootRow(columns: PeerColumns, name: string): PeerBoot {
+export function decodePeerBootRow(columns: PeerBootColumns, name: string): PeerBootRecord {
   const [id, storeId, bootCount, runId, storedChecksum] = columns;
   assertIntact(storedChecksum === checksumOfFields([id, storeId, bootCount, runId]), name, `worker ${id}`);
   return { id, storeId, bootCount, runId };
 }
 
-export function encodeOwnerRow({ worker, deploymentId, changes }: LocalStoreOwnerRow): OwnerColumns {
+export function encodeStoreOwnershipRow({ worker, deploymentId, changes }: LocalStoreOwnerRow): StoreOwnershipColumns {
   return [worker, deploymentId, changes, checksumOfFields([worker, deploymentId, changes])];
 }
 
 /** Verifies and decodes the owner row. `name` is the file name for errors. @throws DataLossError */
-export function decodeOwnerRow(columns: OwnerColumns, name: string): LocalStoreOwnerRow {
+export function decodeStoreOwnershipRow(columns: StoreOwnershipColumns, name: string): LocalStoreOwnerRow {
   const [worker, deploymentId, changes, storedChecksum] = columns;
   assertIntact(storedChecksum === checksumOfFields([worker, deploymentId, changes]), name, 'the owner');
   return { worker, deploymentId, changes };
 }
 
-export function encodeBootRow({ bootCount, runId, startPosition }: BootRecord): BootColumns {
+export function encodeBootRecordRow({ bootCount, runId, startPosition }: BootRecord): BootRecordColumns {
   return [bootCount, runId, startPosition, checksumOfFields([bootCount, runId, startPosition])];
 }
 
 /** Decodes a row that records one start of this worker's process. Returns null if the row is corrupt. */
-export function decodeBootRow([bootCount, runId, startPosition, checksum]: BootColumns): BootRecord | null {
+export function decodeBootRecordRow([bootCount, runId, startPosition, checksum]: BootRecordColumns): BootRecord | null {
   const isIntact = checksum === checksumOfFields([bootCount, runId, startPosition]);
   return isIntact ? { bootCount, runId, startPosition } : null;
 }

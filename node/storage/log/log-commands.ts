@@ -8,49 +8,49 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type {
   AcknowledgedPosition,
-  LogCommand,
-  LogResult,
-  PeerBoot,
+  LogWriterCommand,
+  LogWriterResult,
+  PeerBootRecord,
 } from '../../../core/protocol/messages/log-command.js';
 import { localStoreKey } from '../../../core/ring/ring-record.js';
 import type { ReplicaRow } from './log-columns.js';
 import type { EntryIndex } from './entry-index.js';
 
-export interface LogReplica extends ReplicaRow {
+export interface ReplicaLogState extends ReplicaRow {
   index: EntryIndex;
 }
 
 /** The changes that a transaction can make. All are rolled back if it does not commit. */
 export interface LogTransaction {
-  replica(partition: number): LogReplica | undefined;
-  create(partition: number): LogReplica;
-  change(replica: LogReplica, fields: Partial<ReplicaRow>): void;
-  append(replica: LogReplica, entries: readonly Entry[]): void;
-  truncateAfter(replica: LogReplica, seq: number): void;
-  trimThrough(replica: LogReplica, seq: number): void;
+  replica(partition: number): ReplicaLogState | undefined;
+  create(partition: number): ReplicaLogState;
+  change(replica: ReplicaLogState, fields: Partial<ReplicaRow>): void;
+  append(replica: ReplicaLogState, entries: readonly Entry[]): void;
+  truncateAfter(replica: ReplicaLogState, seq: number): void;
+  trimThrough(replica: ReplicaLogState, seq: number): void;
   /** Removes all entries. The next entry will be `afterSeq + 1`. */
-  reset(replica: LogReplica, afterSeq: number): void;
-  erase(replica: LogReplica): void;
+  reset(replica: ReplicaLogState, afterSeq: number): void;
+  erase(replica: ReplicaLogState): void;
   saveRing(version: number, bytes: Uint8Array): void;
   saveLeaseDuration(leaseMs: number): void;
-  savePeerBoot(run: PeerBoot): void;
+  savePeerBoot(run: PeerBootRecord): void;
   saveDeploymentId(deploymentId: string): void;
 }
 
-type CommandOf<T extends LogCommand['type']> = Extract<LogCommand, { type: T }>;
+type CommandOf<T extends LogWriterCommand['type']> = Extract<LogWriterCommand, { type: T }>;
 
-const done: LogResult = { status: 'done' };
+const done: LogWriterResult = { status: 'done' };
 /**
  * Maximum number of replicas, past and present, whose acknowledged log positions are stored per partition.
  * The most recent positions are kept.
  */
 const maxAcks = 32;
 
-function rejected(reason: string): LogResult {
+function rejected(reason: string): LogWriterResult {
   return { status: 'refused', reason };
 }
 
-export function executeLogCommand(command: LogCommand, log: LogTransaction): LogResult {
+export function executeLogCommand(command: LogWriterCommand, log: LogTransaction): LogWriterResult {
   switch (command.type) {
     case 'append':
       return append(command, log);
@@ -83,7 +83,7 @@ export function executeLogCommand(command: LogCommand, log: LogTransaction): Log
   }
 }
 
-function isBelowPromise(replica: LogReplica | undefined, epoch: number): boolean {
+function isBelowPromise(replica: ReplicaLogState | undefined, epoch: number): boolean {
   return replica !== undefined && epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise');
 }
 
@@ -100,7 +100,7 @@ function isContiguous(lastSeq: number, entries: readonly Entry[]): boolean {
   return true;
 }
 
-function promise({ partition, epoch }: CommandOf<'promise'>, log: LogTransaction): LogResult {
+function promise({ partition, epoch }: CommandOf<'promise'>, log: LogTransaction): LogWriterResult {
   const found = log.replica(partition);
   if (isBelowPromise(found, epoch)) return rejected(`promised ${found?.promisedEpoch ?? 0}`);
   const replica = found ?? log.create(partition);
@@ -108,7 +108,7 @@ function promise({ partition, epoch }: CommandOf<'promise'>, log: LogTransaction
   return done;
 }
 
-function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTransaction): LogResult {
+function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTransaction): LogWriterResult {
   const replica = log.replica(partition);
   if (replica === undefined) return rejected('no such replica');
   if (isBelowPromise(replica, epoch)) return rejected(`promised ${replica.promisedEpoch}`);
@@ -120,7 +120,7 @@ function append({ partition, epoch, entries }: CommandOf<'append'>, log: LogTran
   return done;
 }
 
-function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
+function sync(command: CommandOf<'sync'>, log: LogTransaction): LogWriterResult {
   const { partition, epoch, cutTo, snapshot, entries } = command;
   const found = log.replica(partition);
   if (isBelowPromise(found, epoch)) return rejected(`promised ${found?.promisedEpoch ?? 0}`);
@@ -154,7 +154,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogResult {
   return done;
 }
 
-function note({ commits }: CommandOf<'note'>, log: LogTransaction): LogResult {
+function note({ commits }: CommandOf<'note'>, log: LogTransaction): LogWriterResult {
   for (const { partition, seq, acks } of commits) {
     const replica = log.replica(partition);
     if (replica === undefined) continue;
@@ -177,7 +177,7 @@ function mergeAcks(
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, maxAcks);
 }
 
-function trim({ partition, throughSeq }: CommandOf<'trim'>, log: LogTransaction): LogResult {
+function trim({ partition, throughSeq }: CommandOf<'trim'>, log: LogTransaction): LogWriterResult {
   const replica = log.replica(partition);
   if (replica === undefined) return done;
   const through = Math.min(throughSeq, replica.index.lastSeq);
@@ -185,7 +185,7 @@ function trim({ partition, throughSeq }: CommandOf<'trim'>, log: LogTransaction)
   return done;
 }
 
-function remove({ partition, recordEpoch }: CommandOf<'delete'>, log: LogTransaction): LogResult {
+function remove({ partition, recordEpoch }: CommandOf<'delete'>, log: LogTransaction): LogWriterResult {
   const replica = log.replica(partition);
   if (replica === undefined) return done;
   if (replica.promisedEpoch > recordEpoch && isRuleEnabled('delete-at-promise')) {
@@ -196,7 +196,7 @@ function remove({ partition, recordEpoch }: CommandOf<'delete'>, log: LogTransac
   return done;
 }
 
-function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogResult {
+function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogWriterResult {
   const replica = log.replica(partition);
   if (replica === undefined) return done;
   clear(replica, log);
@@ -205,7 +205,7 @@ function loseLog({ partition }: CommandOf<'loseLog'>, log: LogTransaction): LogR
 }
 
 /** Removes a replica's log entries and resets its state, but keeps the highest epoch that it has promised. */
-function clear(replica: LogReplica, log: LogTransaction): void {
+function clear(replica: ReplicaLogState, log: LogTransaction): void {
   log.reset(replica, 0);
   log.change(replica, {
     syncedEpoch: 0,

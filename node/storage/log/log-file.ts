@@ -12,29 +12,29 @@ import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import { parseEntry, type Entry } from '../../../core/protocol/wire/entry.js';
 import type {
-  LogCommand,
-  LogResult,
+  LogWriterCommand,
+  LogWriterResult,
   RecoveredLocalStore,
 } from '../../../core/protocol/messages/log-command.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogRecordReader } from './log-record-reader.js';
-import { executeLogCommand, type LogReplica } from './log-commands.js';
-import { currentEntriesView, logMigrations } from './log-schema.js';
+import { executeLogCommand, type ReplicaLogState } from './log-commands.js';
+import { logEntriesSqlView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
 import type { RecordLocation } from './log-slots.js';
-import { encodeStoreRow, type LocalStoreMetadataRow, type ReplicaRow } from './log-columns.js';
-import { emptyLogRows, type LogRows } from './log-rows.js';
+import { encodeStoreMetadataRow, type LocalStoreMetadataRow, type ReplicaRow } from './log-columns.js';
+import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
 import type { CommitOutcome } from './log-messages.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
-import { applicationIds, migrateSchema, refreshView, type Migration } from '../schema-migration.js';
+import { sqliteApplicationIds, migrateSchema, recreateViewIfChanged, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   FileLockedError,
-  ForeignStoreError,
+  StoreIdentityMismatchError,
   StorageError,
-  toOpenError,
+  toDatabaseOpenError,
   toStorageError,
   withStorageError,
 } from '../storage-error.js';
@@ -77,26 +77,26 @@ export class LogFile {
   private staged = false;
   private failed = false;
 
-  /** Opens the log. @throws ForeignStoreError, DataLossError (a metadata row is corrupt), StorageError */
+  /** Opens the log. @throws StoreIdentityMismatchError, DataLossError (a metadata row is corrupt), StorageError */
   constructor(source: Database.Database | string, options: LogFileOptions) {
     let opened: Database.Database | null = null;
     try {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
       rejectObsoleteLog(this.database);
-      configureLog(this.database, options.maxPages);
+      configureLogDatabase(this.database, options.maxPages);
       const { migrations = logMigrations } = options;
-      migrateSchema(this.database, applicationIds.log, migrations);
+      migrateSchema(this.database, sqliteApplicationIds.log, migrations);
       this.tables = new LogTables(this.database, migrations);
       this.recordReader = new LogRecordReader(this.database);
       const store = this.openStore(options);
-      refreshView(this.database, currentEntriesView);
+      recreateViewIfChanged(this.database, logEntriesSqlView);
       this.state = new LogState(this.tables, store, this.tables.owner());
       const verify = options.verify === true || (options.verify === 'afterUncleanEnd' && !store.endedCleanly);
       this.corruptSeqs = this.state.load(verify ? isValidEntry : null);
     } catch (error) {
       opened?.close();
-      throw toOpenError('the log file', error);
+      throw toDatabaseOpenError('the log file', error);
     }
   }
 
@@ -104,7 +104,7 @@ export class LogFile {
     const found = this.tables.store();
     if (found !== null) {
       if (found.clusterId !== clusterId) {
-        throw new ForeignStoreError(`the log belongs to cluster ${found.clusterId}, not to ${clusterId}`);
+        throw new StoreIdentityMismatchError(`the log belongs to cluster ${found.clusterId}, not to ${clusterId}`);
       }
       if (worker !== undefined) this.assertOwnedBy(worker);
       return found;
@@ -118,16 +118,16 @@ export class LogFile {
       ringVersion: 0,
       ring: null,
     };
-    const written = this.tables.commit({ ...emptyLogRows(), store: encodeStoreRow(row) });
+    const written = this.tables.commit({ ...emptyLogTransactionRows(), store: encodeStoreMetadataRow(row) });
     if (written === 'full') throw new StorageError('not enough disk space to create the log');
     return row;
   }
 
-  /** Checks that the file is unclaimed or belongs to `worker`. @throws ForeignStoreError if it does not. */
+  /** Checks that the file is unclaimed or belongs to `worker`. @throws StoreIdentityMismatchError if it does not. */
   private assertOwnedBy(worker: string): void {
     const owner = this.tables.owner().worker;
     if (!isRuleEnabled('store-matches-worker') || owner === '' || owner === worker) return;
-    throw new ForeignStoreError(
+    throw new StoreIdentityMismatchError(
       `${path.dirname(this.database.name)} belongs to ${owner}, not to ${worker}; it was not modified. ` +
         'Start each worker with its own data directory or volume',
     );
@@ -139,7 +139,7 @@ export class LogFile {
 
   /**
    * A counter that grows with each durable change to the log file, and thus reveals a stale copy. See
-   * `Log.position`.
+   * `ReplicationLogStore.position`.
    */
   get position(): number {
     return this.state.position;
@@ -148,7 +148,7 @@ export class LogFile {
   /**
    * Returns the in-memory log state of a partition's replica. It is not a copy, so it must not be modified.
    */
-  replica(partition: number): Readonly<LogReplica> | undefined {
+  replica(partition: number): Readonly<ReplicaLogState> | undefined {
     return this.state.replica(partition);
   }
 
@@ -173,7 +173,7 @@ export class LogFile {
    *
    * @throws StorageError on any other I/O error. The process must then exit.
    */
-  commit(commands: readonly LogCommand[]): LogResult[] {
+  commit(commands: readonly LogWriterCommand[]): LogWriterResult[] {
     const { results, rows } = this.stage(commands);
     return this.settle(this.write(rows)) ? results : commands.map(() => ({ status: 'full' }));
   }
@@ -183,7 +183,7 @@ export class LogFile {
    * of that write must be passed to {@link settle} before the log is used again. Until then the results are
    * provisional.
    */
-  stage(commands: readonly LogCommand[]): { results: LogResult[]; rows: LogRows } {
+  stage(commands: readonly LogWriterCommand[]): { results: LogWriterResult[]; rows: LogTransactionRows } {
     return this.stageChanges(() => commands.map((command) => executeLogCommand(command, this.state)));
   }
 
@@ -192,7 +192,7 @@ export class LogFile {
    *
    * @throws FileLockedError, after which the write can be retried on this or another connection; StorageError
    */
-  write(rows: LogRows): 'done' | 'full' {
+  write(rows: LogTransactionRows): 'done' | 'full' {
     try {
       return this.tables.commit(rows);
     } catch (error) {
@@ -244,7 +244,7 @@ export class LogFile {
     if (!this.settle(this.write(rows))) throw new StorageError('not enough disk space to write the log');
   }
 
-  private stageChanges<T>(work: () => T): { results: T; rows: LogRows } {
+  private stageChanges<T>(work: () => T): { results: T; rows: LogTransactionRows } {
     assert(!this.failed, 'a failed log must not be used');
     assert(!this.staged, 'the previous log transaction must be settled');
     try {
@@ -339,7 +339,7 @@ export class LogFile {
  * syncs explicitly (`log-sync.ts`). Automatic checkpoints are disabled, so that the file's owner can run them
  * outside the commit path.
  */
-export function configureLog(database: Database.Database, maxPages?: number): void {
+export function configureLogDatabase(database: Database.Database, maxPages?: number): void {
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = FULL');
   database.pragma('wal_autocheckpoint = 0');

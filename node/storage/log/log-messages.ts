@@ -1,5 +1,5 @@
 /** Messages between `LogStore` and the log's writer and reader threads. */
-import type { LogRows } from './log-rows.js';
+import type { LogTransactionRows } from './log-rows.js';
 import type { RecordLocation } from './log-slots.js';
 
 export interface LogThreadData {
@@ -8,7 +8,7 @@ export interface LogThreadData {
 
 /** A request to the writer thread. Only one may be outstanding at a time. */
 export type LogWriterRequest =
-  | { type: 'commit'; rows: LogRows }
+  | { type: 'commit'; rows: LogTransactionRows }
   /** Checkpoints the WAL frames that the reader thread's checkpoint left over, while no commit is running. */
   | { type: 'finishCheckpoint' };
 

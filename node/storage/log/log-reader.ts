@@ -8,7 +8,7 @@ import Database from 'better-sqlite3';
 import { packEntries } from '../entry-batch.js';
 import type { LogReaderReply, LogReaderRequest, LogThreadData } from './log-messages.js';
 import { LogRecordReader } from './log-record-reader.js';
-import { serveRequests } from '../storage-thread.js';
+import { serveThreadRequests } from '../storage-thread.js';
 import { tryCheckpoint } from '../wal.js';
 
 const { path } = workerData as LogThreadData;
@@ -18,7 +18,7 @@ database.pragma('synchronous = FULL');
 database.pragma('cache_size = -2048');
 const records = new LogRecordReader(database);
 
-serveRequests((request: LogReaderRequest) => {
+serveThreadRequests((request: LogReaderRequest) => {
   if (request.type === 'checkpoint') {
     tryCheckpoint(database, 'PASSIVE');
     return reply({ type: 'checkpointed' });

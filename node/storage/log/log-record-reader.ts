@@ -11,7 +11,7 @@ import {
   type BlockHeader,
   type LogEntryDescriptor,
 } from './log-block.js';
-import { missingSlot, type RecordLocation } from './log-slots.js';
+import { missingBlockRowId, type RecordLocation } from './log-slots.js';
 import { StorageError } from '../storage-error.js';
 
 interface LoadedRecord {
@@ -67,7 +67,7 @@ export class LogRecordReader {
   }
 
   private block({ record, slots }: RecordLocation, piece: number) {
-    const block = this.statement.get(slots[piece] ?? missingSlot);
+    const block = this.statement.get(slots[piece] ?? missingBlockRowId);
     if (block === undefined) return null;
     const header = parseHeader(block, record);
     return header.record === record && header.piece === piece ? { block, header } : null;

@@ -3,8 +3,8 @@
  * written together on the main thread or the writer thread. They are plain data that can be posted between
  * threads.
  */
-import { oldestFormat } from '../../../core/ring/data-format.js';
-import type { BootColumns, OwnerColumns, PeerColumns, ReplicaColumns, StoreColumns } from './log-columns.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
+import type { BootRecordColumns, StoreOwnershipColumns, PeerBootColumns, ReplicaColumns, StoreMetadataColumns } from './log-columns.js';
 
 /**
  * A fixed-size block of log entries, and the row number (`slot`) of the `log` table to insert it at or
@@ -16,7 +16,7 @@ export interface LogBlockWrite {
   block: Uint8Array;
 }
 
-export interface LogRows {
+export interface LogTransactionRows {
   /** The highest data format required by the entries or the ring in this transaction. */
   dataFormat: number;
   /** The log blocks to write, in order. The same row of the `log` table may be written more than once. */
@@ -24,20 +24,20 @@ export interface LogRows {
   /** Partitions whose replica rows are deleted, before `replicas` is written. */
   deletedPartitions: number[];
   replicas: ReplicaColumns[];
-  peerBoots: PeerColumns[];
-  store: StoreColumns | null;
-  owner: OwnerColumns | null;
+  peerBoots: PeerBootColumns[];
+  store: StoreMetadataColumns | null;
+  owner: StoreOwnershipColumns | null;
   /** The row that records this start of the worker process. Null except in the transaction at startup. */
-  boot: BootColumns | null;
+  boot: BootRecordColumns | null;
 }
 
-export function emptyLogRows(): LogRows {
+export function emptyLogTransactionRows(): LogTransactionRows {
   const lists = { slots: [], deletedPartitions: [], replicas: [], peerBoots: [] };
-  return { dataFormat: oldestFormat, ...lists, store: null, owner: null, boot: null };
+  return { dataFormat: oldestDataFormat, ...lists, store: null, owner: null, boot: null };
 }
 
 /** Returns whether a log transaction has no rows to write. */
-export function hasNoRows(rows: LogRows): boolean {
+export function isEmptyLogTransaction(rows: LogTransactionRows): boolean {
   const { slots, deletedPartitions, replicas, peerBoots, store, owner, boot } = rows;
   const count = slots.length + deletedPartitions.length + replicas.length + peerBoots.length;
   return count === 0 && store === null && owner === null && boot === null;

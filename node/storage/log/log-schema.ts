@@ -3,7 +3,7 @@
  * its rowid, because entries are indexed in memory. The `entries` view decodes blocks and entries in SQL, so
  * that any SQLite tool can show keys and values. Kvorum itself never reads the view.
  */
-import { blockBytes, blockFormat, blockHeaderBytes, entryDescriptorBytes } from './log-block.js';
+import { blockBytes, logBlockFormatVersion, blockHeaderBytes, entryDescriptorBytes } from './log-block.js';
 import type { Migration, SqlView } from '../schema-migration.js';
 
 /**
@@ -59,7 +59,7 @@ records AS MATERIALIZED (
   SELECT block, ${numberAt('block', 2, 7)} AS record, ${numberAt('block', 9, 2)} AS piece,
     ${numberAt('block', 11, 2)} AS pieces, ${numberAt('block', 13, 2)} AS items,
     ${numberAt('block', 15, 2)} AS bytes
-  FROM log WHERE substr(block, 1, 1) = x'${blockFormat.toString(16).padStart(2, '0')}'
+  FROM log WHERE substr(block, 1, 1) = x'${logBlockFormatVersion.toString(16).padStart(2, '0')}'
 ),
 items AS (
   SELECT block, record, pieces, items, 0 AS item, ${blockHeaderBytes + 1} AS at FROM records WHERE items > 0
@@ -148,4 +148,4 @@ CREATE TABLE runs (
   },
 ];
 
-export const currentEntriesView: SqlView = { name: 'entries', sql: entriesViewSql };
+export const logEntriesSqlView: SqlView = { name: 'entries', sql: entriesViewSql };

@@ -18,7 +18,7 @@ import type { LogBlockWrite } from './log-rows.js';
 const itemsBound = 256;
 
 /** Sentinel row number for a block that is missing from the log file. Real rows are numbered from 1. */
-export const missingSlot = 0;
+export const missingBlockRowId = 0;
 
 interface LogRecord {
   /** Row numbers, in the `log` table, of the blocks that make up this record, in order. */
@@ -102,7 +102,7 @@ export class LogBlockAllocator {
   }
 
   private reclaim(slots: readonly number[]): void {
-    for (const slot of slots) if (slot !== missingSlot) this.free.push(slot);
+    for (const slot of slots) if (slot !== missingBlockRowId) this.free.push(slot);
   }
 
   /** Ensures that new records get numbers above `record`. Call it only while loading the file. */

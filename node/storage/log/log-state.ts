@@ -5,20 +5,20 @@
  */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { highestEntryFormat, type Entry } from '../../../core/protocol/wire/entry.js';
-import { encodedRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
-import type { PeerBoot, BootRecord } from '../../../core/protocol/messages/log-command.js';
-import type { LogReplica, LogTransaction } from './log-commands.js';
+import { readRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
+import type { PeerBootRecord, BootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { ReplicaLogState, LogTransaction } from './log-commands.js';
 import {
-  encodeBootRow,
-  encodeOwnerRow,
+  encodeBootRecordRow,
+  encodeStoreOwnershipRow,
   encodePeerBootRow,
   encodeReplicaRow,
-  encodeStoreRow,
+  encodeStoreMetadataRow,
   type LocalStoreMetadataRow,
   type LocalStoreOwnerRow,
   type ReplicaRow,
 } from './log-columns.js';
-import { emptyLogRows, type LogRows } from './log-rows.js';
+import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
 import type { LogTables } from './log-tables.js';
 import { EntryIndex } from './entry-index.js';
 import {
@@ -27,7 +27,7 @@ import {
   readEntryDescriptors,
   type LogEntryDescriptor,
 } from './log-block.js';
-import { LogBlockAllocator, missingSlot, type RecordLocation } from './log-slots.js';
+import { LogBlockAllocator, missingBlockRowId, type RecordLocation } from './log-slots.js';
 import { DataLossError } from '../storage-error.js';
 
 /**
@@ -48,16 +48,16 @@ export class LogState implements LogTransaction {
   changed = false;
   /** Size of each partition's entries when the file was opened. */
   readonly loadedBytes = new Map<number, number>();
-  private readonly replicas = new Map<number, LogReplica>();
+  private readonly replicas = new Map<number, ReplicaLogState>();
   /** Allocates the rows of the `log` table. Other classes may only read its statistics. */
   readonly slots: LogBlockAllocator;
   /** Rows to be written by the current transaction. */
-  private rows: LogRows = emptyLogRows();
+  private rows: LogTransactionRows = emptyLogTransactionRows();
   private storeChanged = false;
   private ownerBefore: LocalStoreOwnerRow | null = null;
   private durablePosition = 0;
   /** Original state of the replicas that the current transaction has changed. */
-  private readonly saved = new Map<LogReplica, LogReplica>();
+  private readonly saved = new Map<ReplicaLogState, ReplicaLogState>();
   private undo: (() => void)[] = [];
   private pendingReleases: (() => readonly number[])[] = [];
   /**
@@ -93,11 +93,11 @@ export class LogState implements LogTransaction {
     return this.durablePosition;
   }
 
-  replica(partition: number): LogReplica | undefined {
+  replica(partition: number): ReplicaLogState | undefined {
     return this.replicas.get(partition);
   }
 
-  all(): LogReplica[] {
+  all(): ReplicaLogState[] {
     return [...this.replicas.values()].sort((a, b) => a.partition - b.partition);
   }
 
@@ -158,7 +158,7 @@ export class LogState implements LogTransaction {
    * Returns the replica whose log contains a stored entry, or null if the entry has been truncated or
    * compacted.
    */
-  private findLiveReplica(record: number, descriptor: LogEntryDescriptor): LogReplica | null {
+  private findLiveReplica(record: number, descriptor: LogEntryDescriptor): ReplicaLogState | null {
     const { partition, isTruncated, seq } = descriptor;
     const replica = this.replicas.get(partition);
     if (replica === undefined || isTruncated) return null;
@@ -171,7 +171,7 @@ export class LogState implements LogTransaction {
     isValid: RecordValidator | null,
     corruptSeqs: Map<number, number>,
   ): void {
-    const slots = Array.from(pieces, (slot) => slot ?? missingSlot);
+    const slots = Array.from(pieces, (slot) => slot ?? missingBlockRowId);
     // Some pieces of a dead record may already have been overwritten.
     if (pieces[0] === undefined) return this.slots.registerRecord(record, slots, 0);
     const blocks = slots.map((slot) => this.tables.block(slot) ?? null);
@@ -200,12 +200,12 @@ export class LogState implements LogTransaction {
   /**
    * Returns where up to `maxCount` log entries of a replica are stored in the file, starting at `fromSeq`.
    */
-  locate({ index }: LogReplica, fromSeq: number, maxCount: number): RecordLocation[] {
+  locate({ index }: ReplicaLogState, fromSeq: number, maxCount: number): RecordLocation[] {
     return [...new Set(index.lookup(fromSeq, maxCount))].map((record) => this.slots.locate(record));
   }
 
-  create(partition: number): LogReplica {
-    const replica: LogReplica = {
+  create(partition: number): ReplicaLogState {
+    const replica: ReplicaLogState = {
       partition,
       promisedEpoch: 0,
       syncedEpoch: 0,
@@ -224,7 +224,7 @@ export class LogState implements LogTransaction {
     return replica;
   }
 
-  change(replica: LogReplica, fields: Partial<ReplicaRow>): void {
+  change(replica: ReplicaLogState, fields: Partial<ReplicaRow>): void {
     this.save(replica);
     Object.assign(replica, fields);
     const isCounted = fields.promisedEpoch !== undefined || fields.syncedEpoch !== undefined;
@@ -233,12 +233,12 @@ export class LogState implements LogTransaction {
     }
   }
 
-  private save(replica: LogReplica): void {
+  private save(replica: ReplicaLogState): void {
     this.changed = true;
     if (!this.saved.has(replica)) this.saved.set(replica, { ...replica });
   }
 
-  append(replica: LogReplica, entries: readonly Entry[]): void {
+  append(replica: ReplicaLogState, entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const { index, partition } = replica;
     const lastSeq = index.lastSeq;
@@ -252,7 +252,7 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  truncateAfter({ partition, index }: LogReplica, seq: number): void {
+  truncateAfter({ partition, index }: ReplicaLogState, seq: number): void {
     const lastSeq = index.lastSeq;
     const records = index.truncateAfter(seq);
     if (records.length === 0) return;
@@ -265,13 +265,13 @@ export class LogState implements LogTransaction {
     this.changed = true;
   }
 
-  trimThrough(replica: LogReplica, seq: number): void {
+  trimThrough(replica: ReplicaLogState, seq: number): void {
     const { index } = replica;
     this.change(replica, { baseSeq: seq, firstRecord: index.lookup(seq + 1, 1)[0] ?? this.slots.next });
     this.pendingReleases.push(() => index.removeThrough(seq));
   }
 
-  reset(replica: LogReplica, afterSeq: number): void {
+  reset(replica: ReplicaLogState, afterSeq: number): void {
     const old = replica.index;
     this.save(replica);
     // Positions may restart, so only the record number distinguishes new entries from old ones.
@@ -282,7 +282,7 @@ export class LogState implements LogTransaction {
     this.pendingReleases.push(() => old.removeThrough(old.lastSeq));
   }
 
-  erase(replica: LogReplica): void {
+  erase(replica: ReplicaLogState): void {
     const { partition } = replica;
     this.save(replica);
     this.replicas.delete(partition);
@@ -292,7 +292,7 @@ export class LogState implements LogTransaction {
 
   saveRing(version: number, bytes: Uint8Array): void {
     if (version <= this.storeRow.ringVersion) return;
-    this.rows.dataFormat = Math.max(this.rows.dataFormat, encodedRingDataFormat(bytes));
+    this.rows.dataFormat = Math.max(this.rows.dataFormat, readRingDataFormat(bytes));
     // Copy the bytes, which may be a view into another buffer. They are rewritten whenever the row changes.
     this.changeStore({ ringVersion: version, ring: new Uint8Array(bytes) });
   }
@@ -307,7 +307,7 @@ export class LogState implements LogTransaction {
     else this.changeOwner({});
   }
 
-  savePeerBoot(boot: PeerBoot): void {
+  savePeerBoot(boot: PeerBootRecord): void {
     this.rows.peerBoots.push(encodePeerBootRow(boot));
     this.changed = true;
   }
@@ -323,7 +323,7 @@ export class LogState implements LogTransaction {
   }
 
   saveBoot(boot: BootRecord): void {
-    this.rows.boot = encodeBootRow(boot);
+    this.rows.boot = encodeBootRecordRow(boot);
     this.changed = true;
   }
 
@@ -336,14 +336,14 @@ export class LogState implements LogTransaction {
   }
 
   /** Returns the rows that the transaction has changed. Write them, then call `commit` or `rollBack`. */
-  finish(): LogRows {
+  finish(): LogTransactionRows {
     this.slots.write();
     for (const replica of this.saved.keys()) {
       if (this.replicas.get(replica.partition) === replica)
         this.rows.replicas.push(encodeReplicaRow(replica));
     }
-    if (this.storeChanged) this.rows.store = encodeStoreRow(this.storeRow);
-    if (this.ownerBefore !== null) this.rows.owner = encodeOwnerRow(this.ownerRow);
+    if (this.storeChanged) this.rows.store = encodeStoreMetadataRow(this.storeRow);
+    if (this.ownerBefore !== null) this.rows.owner = encodeStoreOwnershipRow(this.ownerRow);
     return this.rows;
   }
 
@@ -376,7 +376,7 @@ export class LogState implements LogTransaction {
   }
 
   private resetTransaction(): void {
-    this.rows = emptyLogRows();
+    this.rows = emptyLogTransactionRows();
     this.saved.clear();
     this.undo = [];
     this.pendingReleases = [];

@@ -1,32 +1,32 @@
 /** SQL access to the log file's tables: prepared statements, and the transaction that writes staged rows. */
 import type Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import type { BootRecord, PeerBoot } from '../../../core/protocol/messages/log-command.js';
+import type { BootRecord, PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
 import { maxTrackedLocalStores } from '../../../core/replication/state/peer-boot-history.js';
 import {
-  decodeBootRow,
-  decodeOwnerRow,
+  decodeBootRecordRow,
+  decodeStoreOwnershipRow,
   decodePeerBootRow,
   decodeReplicaRow,
-  decodeStoreRow,
-  selectStoreSql,
-  type BootColumns,
+  decodeStoreMetadataRow,
+  storeMetadataQuerySql,
+  type BootRecordColumns,
   type LocalStoreMetadataRow,
   type LocalStoreOwnerRow,
-  type OwnerColumns,
-  type PeerColumns,
+  type StoreOwnershipColumns,
+  type PeerBootColumns,
   type ReplicaColumns,
   type ReplicaRow,
-  type StoreColumns,
+  type StoreMetadataColumns,
 } from './log-columns.js';
-import { hasNoRows, type LogRows } from './log-rows.js';
+import { isEmptyLogTransaction, type LogTransactionRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
 import { migrateForDataFormat } from '../schema-migration.js';
 import { isDiskFullError, toStorageError, withStorageError } from '../storage-error.js';
 
 /** Number of most recent process starts that the log file keeps a record of. */
-export const maxRecordedBoots = 64;
+export const maxBootHistoryEntries = 64;
 
 function prepareStatements(database: Database.Database) {
   return {
@@ -40,16 +40,16 @@ function prepareStatements(database: Database.Database) {
       'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
     ),
     deleteReplica: database.prepare<[number]>('DELETE FROM replicas WHERE partition = ?'),
-    putPeerBoot: database.prepare<PeerColumns>('INSERT OR REPLACE INTO peer_runs VALUES (?, ?, ?, ?, ?)'),
+    putPeerBoot: database.prepare<PeerBootColumns>('INSERT OR REPLACE INTO peer_runs VALUES (?, ?, ?, ?, ?)'),
     prunePeerBoots: database.prepare<[string, string, number]>(
       `DELETE FROM peer_runs WHERE id = ? AND rowid NOT IN
         (SELECT rowid FROM peer_runs WHERE id = ? ORDER BY rowid DESC LIMIT ?)`,
     ),
-    putStore: database.prepare<StoreColumns>(
+    putStore: database.prepare<StoreMetadataColumns>(
       'INSERT OR REPLACE INTO store VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?)',
     ),
-    putOwner: database.prepare<OwnerColumns>('INSERT OR REPLACE INTO owner VALUES (1, ?, ?, ?, ?)'),
-    putBoot: database.prepare<BootColumns>('INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)'),
+    putOwner: database.prepare<StoreOwnershipColumns>('INSERT OR REPLACE INTO owner VALUES (1, ?, ?, ?, ?)'),
+    putBoot: database.prepare<BootRecordColumns>('INSERT OR REPLACE INTO runs VALUES (?, ?, ?, ?)'),
     pruneBoots: database.prepare<[number]>('DELETE FROM runs WHERE boot_count <= ?'),
   };
 }
@@ -73,8 +73,8 @@ export class LogTables {
    * @throws FileLockedError if another process is writing. Nothing was changed.
    * @throws StorageError on any other error. The process must then exit.
    */
-  commit(rows: LogRows): 'done' | 'full' {
-    if (hasNoRows(rows)) return 'done';
+  commit(rows: LogTransactionRows): 'done' | 'full' {
+    if (isEmptyLogTransaction(rows)) return 'done';
     try {
       this.statements.begin.run();
       this.write(rows);
@@ -88,7 +88,7 @@ export class LogTables {
     }
   }
 
-  private write(rows: LogRows): void {
+  private write(rows: LogTransactionRows): void {
     const { dataFormat, slots, deletedPartitions, replicas, peerBoots, store, owner, boot } = rows;
     const { statements } = this;
     migrateForDataFormat(dataFormat, this.database, this.migrations);
@@ -107,7 +107,7 @@ export class LogTables {
     if (owner !== null) statements.putOwner.run(...owner);
     if (boot === null) return;
     statements.putBoot.run(...boot);
-    statements.pruneBoots.run(boot[0] - maxRecordedBoots);
+    statements.pruneBoots.run(boot[0] - maxBootHistoryEntries);
   }
 
   private overwrite(slot: number, block: Uint8Array): void {
@@ -142,26 +142,26 @@ export class LogTables {
 
   /** Returns the file's own metadata, or null if the file is new. @throws DataLossError if it is corrupt. */
   store(): LocalStoreMetadataRow | null {
-    const columns = this.select<StoreColumns>(selectStoreSql).get();
-    return columns === undefined ? null : decodeStoreRow(columns, this.database.name);
+    const columns = this.select<StoreMetadataColumns>(storeMetadataQuerySql).get();
+    return columns === undefined ? null : decodeStoreMetadataRow(columns, this.database.name);
   }
 
   /** Returns which worker and deployment own the file. @throws DataLossError if the row is corrupt. */
   owner(): LocalStoreOwnerRow {
-    const columns = this.select<OwnerColumns>('SELECT worker, home, changes, checksum FROM owner').get();
+    const columns = this.select<StoreOwnershipColumns>('SELECT worker, home, changes, checksum FROM owner').get();
     if (columns === undefined) return { worker: '', deploymentId: '', changes: 0 };
-    return decodeOwnerRow(columns, this.database.name);
+    return decodeStoreOwnershipRow(columns, this.database.name);
   }
 
   /** Returns the recorded starts of this worker's process, oldest first. Corrupt rows are omitted. */
   boots(): BootRecord[] {
-    const rows = this.select<BootColumns>('SELECT * FROM runs ORDER BY boot_count').all();
-    return rows.flatMap((columns) => decodeBootRow(columns) ?? []);
+    const rows = this.select<BootRecordColumns>('SELECT * FROM runs ORDER BY boot_count').all();
+    return rows.flatMap((columns) => decodeBootRecordRow(columns) ?? []);
   }
 
   /** Returns the latest known process starts of other workers. @throws DataLossError if a row is corrupt. */
-  peerBoots(): PeerBoot[] {
-    const rows = this.select<PeerColumns>('SELECT * FROM peer_runs ORDER BY rowid').all();
+  peerBoots(): PeerBootRecord[] {
+    const rows = this.select<PeerBootColumns>('SELECT * FROM peer_runs ORDER BY rowid').all();
     return rows.map((columns) => decodePeerBootRow(columns, this.database.name));
   }
 

@@ -9,18 +9,18 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import { ThreadClock } from '../../../platform/time/thread-clock.js';
-import { configureLog } from './log-file.js';
+import { configureLogDatabase } from './log-file.js';
 import type { CommitOutcome, LogThreadData, LogWriterReply, LogWriterRequest } from './log-messages.js';
 import { LogTables } from './log-tables.js';
-import type { LogRows } from './log-rows.js';
+import type { LogTransactionRows } from './log-rows.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { FileLockedError, withStorageError } from '../storage-error.js';
-import { serveRequests } from '../storage-thread.js';
+import { serveThreadRequests } from '../storage-thread.js';
 import { tryCheckpoint } from '../wal.js';
 
 const { path } = workerData as LogThreadData;
 const database = new Database(path, { fileMustExist: true, timeout: busyTimeoutMs });
-configureLog(database);
+configureLogDatabase(database);
 const tables = new LogTables(database);
 const clock = new ThreadClock();
 
@@ -34,7 +34,7 @@ function handle(request: LogWriterRequest): LogWriterReply {
   return { type: 'committed', outcome, ms: clock.since(startedAt) };
 }
 
-function commit(rows: LogRows): CommitOutcome {
+function commit(rows: LogTransactionRows): CommitOutcome {
   try {
     return tables.commit(rows);
   } catch (error) {
@@ -43,4 +43,4 @@ function commit(rows: LogRows): CommitOutcome {
   }
 }
 
-serveRequests((request: LogWriterRequest) => parentPort?.postMessage(handle(request)));
+serveThreadRequests((request: LogWriterRequest) => parentPort?.postMessage(handle(request)));

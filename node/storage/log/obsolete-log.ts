@@ -11,11 +11,11 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
-import { encodedRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
-import { obsoleteFormatMessage, oldestFormat } from '../../../core/ring/data-format.js';
-import { applicationIds } from '../schema-migration.js';
-import { ForeignStoreError, DataLossError, isCorruptionError, toOpenError } from '../storage-error.js';
-import { decodeStoreRow, selectStoreSql, type StoreColumns } from './log-columns.js';
+import { readRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
+import { obsoleteFormatMessage, oldestDataFormat } from '../../../core/ring/data-format.js';
+import { sqliteApplicationIds } from '../schema-migration.js';
+import { StoreIdentityMismatchError, DataLossError, isCorruptionError, toDatabaseOpenError } from '../storage-error.js';
+import { decodeStoreMetadataRow, storeMetadataQuerySql, type StoreMetadataColumns } from './log-columns.js';
 
 /** Lowest schema version of a log file in the oldest supported data format. */
 const oldestSchema = 4;
@@ -26,21 +26,21 @@ const userVersionOffset = 60;
  * Rejects an open log that predates the oldest supported data format.
  *
  * @param name - The file name for the error message.
- * @throws ForeignStoreError with the upgrade path
+ * @throws StoreIdentityMismatchError with the upgrade path
  */
 export function rejectObsoleteLog(database: Database.Database, name = database.name): void {
-  if (isObsolete(database)) throw new ForeignStoreError(obsoleteFormatMessage(name));
+  if (isObsolete(database)) throw new StoreIdentityMismatchError(obsoleteFormatMessage(name));
 }
 
 function isObsolete(database: Database.Database): boolean {
-  if (database.pragma('application_id', { simple: true }) !== applicationIds.log) return false;
+  if (database.pragma('application_id', { simple: true }) !== sqliteApplicationIds.log) return false;
   const schema = database.pragma('user_version', { simple: true }) as number;
   if (schema > oldestSchema) return false;
   if (schema < oldestSchema - 1) return true;
-  const columns = database.prepare<[], StoreColumns>(selectStoreSql).raw().get();
+  const columns = database.prepare<[], StoreMetadataColumns>(storeMetadataQuerySql).raw().get();
   if (schema === oldestSchema) {
-    const ring = columns === undefined ? null : decodeStoreRow(columns, database.name).ring;
-    return ring !== null && encodedRingDataFormat(ring) < oldestFormat;
+    const ring = columns === undefined ? null : decodeStoreMetadataRow(columns, database.name).ring;
+    return ring !== null && readRingDataFormat(ring) < oldestDataFormat;
   }
   // Release 0.2.0 leaves a new or restored log at the preceding schema until it stores its first ring.
   const hasOwner = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'owner'").get() !== undefined;
@@ -52,7 +52,7 @@ function isObsolete(database: Database.Database): boolean {
  * read-only connection rewrites the WAL index, and a writable one checkpoints the WAL when it closes. The file
  * is therefore inspected through links in a temporary directory. Missing and corrupt files are not rejected.
  *
- * @throws ForeignStoreError with the upgrade path
+ * @throws StoreIdentityMismatchError with the upgrade path
  * @throws StorageError if the file cannot be read
  */
 export function rejectObsoleteLogFile(file: string): void {
@@ -68,7 +68,7 @@ export function rejectObsoleteLogFile(file: string): void {
     rejectObsoleteLog(database, file);
   } catch (error) {
     if (!isCorruptionError(error) && !(error instanceof DataLossError))
-      throw toOpenError('the log file', error);
+      throw toDatabaseOpenError('the log file', error);
   } finally {
     database?.close();
     rmSync(scratch, { recursive: true, force: true });

@@ -7,7 +7,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
-import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import { StorageError } from '../storage-error.js';
 import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
@@ -36,8 +36,8 @@ const maxResultBytesPerBlock = 1024 * 1024;
  * Returns the hash under which an idempotency record is indexed. It covers only the part of the record's ID
  * that identifies the idempotency key and the data key, because lookups compare only that part.
  */
-export function hashRecordId(recordId: string): number {
-  return crc32(recordIdScope(recordId)) | 0;
+export function hashIdempotencyRecordId(recordId: string): number {
+  return crc32(idempotencyLookupId(recordId)) | 0;
 }
 
 /**
@@ -79,7 +79,7 @@ export function isValidIdempotencyBlock(
 }
 
 /** Adds and deletes blocks of idempotency records. */
-export class IdempotencyBlocks {
+export class IdempotencyBlockWriter {
   private readonly insert;
   private readonly oldest;
   private readonly remove;
@@ -121,7 +121,7 @@ export class IdempotencyBlocks {
     if (last === undefined) return;
     const hashes = new Int32Array(records.length);
     const fields = records.map((record, at): BlockFields => {
-      hashes[at] = hashRecordId(record.idempotencyKey);
+      hashes[at] = hashIdempotencyRecordId(record.idempotencyKey);
       const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = record;
       const fixed = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime] as const;
       return result === undefined ? [...fixed] : [...fixed, result];

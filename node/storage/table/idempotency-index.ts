@@ -4,9 +4,9 @@
  * partition, so normally only on its primary, and is updated lazily after the table has changed.
  */
 import type Database from 'better-sqlite3';
-import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type { IdempotencyRecord } from '../../ports.js';
-import { hashRecordId, parseIdempotencyBlock } from './idempotency-blocks.js';
+import { hashIdempotencyRecordId, parseIdempotencyBlock } from './idempotency-blocks.js';
 
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
@@ -63,19 +63,19 @@ export class IdempotencyReader {
 
   /**
    * Returns the latest idempotency record whose ID matches `recordId`, or null if there is none. IDs are
-   * compared by the part that `recordIdScope` returns.
+   * compared by the part that `idempotencyLookupId` returns.
    *
    * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
    *   process exits and another replica takes over.
    */
   get(partition: number, recordId: string): IdempotencyRecord | null {
-    const scope = recordIdScope(recordId);
+    const scope = idempotencyLookupId(recordId);
     const { slot, blocksByHash } = this.refresh(partition);
     // If a key has two records, the later one applies. The earlier one belongs to an expired request.
-    for (const lastSeq of blocksOf(blocksByHash, hashRecordId(scope)).toReversed()) {
+    for (const lastSeq of blocksOf(blocksByHash, hashIdempotencyRecordId(scope)).toReversed()) {
       const block = this.blockStatement.get(slot, lastSeq);
       const records = block === undefined ? [] : parseIdempotencyBlock(partition, lastSeq, ...block);
-      const record = records.findLast((candidate) => recordIdScope(candidate.idempotencyKey) === scope);
+      const record = records.findLast((candidate) => idempotencyLookupId(candidate.idempotencyKey) === scope);
       if (record === undefined) continue;
       const { idempotencyKey, epoch, seq, created, kind, digest, result } = record;
       const found = { idempotencyKey, version: { epoch, seq }, created, kind, digest };

@@ -5,7 +5,7 @@
  * table to which it has not applied any entry yet. It reads blocks as well, so a rollback remains possible.
  */
 import type Database from 'better-sqlite3';
-import { IdempotencyBlocks } from './idempotency-blocks.js';
+import { IdempotencyBlockWriter } from './idempotency-blocks.js';
 import { idempotencyRecordChecksum, type StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
 type LegacyRow = Omit<StoredIdempotencyRecord, 'created'> & { created: number };
@@ -33,7 +33,7 @@ function convertSlot(database: Database.Database, slot: number): void {
   // The slot is waiting to be reclaimed.
   if (partition === undefined) return;
   const records = rows.map((row) => ({ ...row, created: row.created === 1 }));
-  new IdempotencyBlocks(database).add(partition, slot, records);
+  new IdempotencyBlockWriter(database).add(partition, slot, records);
   // A corrupt row must stay detectable, or a retry could be applied twice.
   for (const record of records)
     if (idempotencyRecordChecksum(partition, record) !== record.checksum)

@@ -6,7 +6,7 @@
 import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/wire/entry.js';
 import { idempotencyRetentionMs, type IdempotencyLimits } from '../../../core/replication/state/log-time.js';
-import { IdempotencyBlocks, type IdempotencyRow } from './idempotency-blocks.js';
+import { IdempotencyBlockWriter, type IdempotencyRow } from './idempotency-blocks.js';
 import type { TableReplica, StagedSnapshot } from './table-slots.js';
 
 /**
@@ -25,7 +25,7 @@ export function toIdempotencyRow(
 }
 
 export class IdempotencyRecords {
-  private readonly blocks: IdempotencyBlocks;
+  private readonly blocks: IdempotencyBlockWriter;
   /**
    * For each partition, the timestamp of its oldest block of idempotency records. It is cached so that
    * eviction can be skipped without a query while nothing has expired.
@@ -36,7 +36,7 @@ export class IdempotencyRecords {
     database: Database.Database,
     private readonly limits: IdempotencyLimits,
   ) {
-    this.blocks = new IdempotencyBlocks(database);
+    this.blocks = new IdempotencyBlockWriter(database);
   }
 
   /**

@@ -10,7 +10,7 @@ import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { withStorageError } from '../storage-error.js';
 import { parseIdempotencyBlock } from './idempotency-blocks.js';
-import { snapshotRecordCodec, type RowColumns, logTimeRecord, toSnapshotRecord } from './snapshot-record.js';
+import { snapshotRecordCodec, type TableRowColumns, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
 
 export interface SnapshotChunk {
   rows: Uint8Array;
@@ -50,7 +50,7 @@ export class PartitionSnapshotReader {
     const { connection } = this;
     const replica = connection.prepare<[number], [number, number, number]>(replicaSql).raw().get(partition);
     [this.slot, this.atSeq, this.logTime] = replica ?? [0, 0, 0];
-    this.rowStatement = connection.prepare<[number, Uint8Array], RowColumns>(rowsSql).raw();
+    this.rowStatement = connection.prepare<[number, Uint8Array], TableRowColumns>(rowsSql).raw();
     this.blockStatement = connection.prepare<[number, number], [number, string, number]>(blocksSql).raw();
   }
 
@@ -88,7 +88,7 @@ export class PartitionSnapshotReader {
       if (writer.at >= maxBytes) return false;
     }
     if (this.lastRecordSeq < this.atSeq)
-      snapshotRecordCodec.write(writer, logTimeRecord(this.partition, this.atSeq, this.logTime));
+      snapshotRecordCodec.write(writer, createLogTimestampRecord(this.partition, this.atSeq, this.logTime));
     return true;
   }
 

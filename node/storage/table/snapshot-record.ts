@@ -2,7 +2,7 @@
 import {
   ascii,
   bytes,
-  positionCodec,
+  safeIntegerCodec,
   Reader,
   struct,
   taggedUnion,
@@ -11,7 +11,7 @@ import {
   stringEnum,
   WireError,
   boolean,
-  type Decoded,
+  type CodecValue,
 } from '../../../core/protocol/wire/wire.js';
 import { maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
 import {
@@ -22,7 +22,7 @@ import {
 import type { IdempotencyRow } from './idempotency-blocks.js';
 
 /** The result of selecting key, epoch, seq, content_type, checksum and value. */
-export type RowColumns = [
+export type TableRowColumns = [
   key: Uint8Array,
   epoch: number,
   seq: number,
@@ -36,8 +36,8 @@ const maxValueBytes = 0x4000_0000;
 
 const idempotencyFields = {
   idempotencyKey: ascii(255),
-  epoch: positionCodec,
-  seq: positionCodec,
+  epoch: safeIntegerCodec,
+  seq: safeIntegerCodec,
   kind: stringEnum(['put', 'delete']),
   created: boolean,
   digest: u32,
@@ -48,8 +48,8 @@ const idempotencyFields = {
 export const snapshotRecordCodec = taggedUnion({
   row: struct({
     key: bytes(maxKeyBytes),
-    epoch: positionCodec,
-    seq: positionCodec,
+    epoch: safeIntegerCodec,
+    seq: safeIntegerCodec,
     contentType: ascii(255),
     value: bytes(maxValueBytes),
     checksum: u32,
@@ -59,7 +59,7 @@ export const snapshotRecordCodec = taggedUnion({
 });
 
 /** One record of a snapshot transfer. A chunk is a concatenation of records. */
-export type SnapshotRecord = Decoded<typeof snapshotRecordCodec>;
+export type SnapshotRecord = CodecValue<typeof snapshotRecordCodec>;
 
 /** Converts a snapshot record that is not a row to an idempotency record. */
 export function toIdempotencyRecord(
@@ -81,7 +81,7 @@ export function toSnapshotRecord(partition: number, source: IdempotencyRow): Sna
  * Returns a snapshot record whose only purpose is to carry the timestamp of the partition's latest log entry.
  * It is encoded as an idempotency record with an empty idempotency key.
  */
-export function logTimeRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
+export function createLogTimestampRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
   const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
   return toSnapshotRecord(partition, { ...request, epoch: 0, seq, logTime });
 }

@@ -8,27 +8,27 @@
  */
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import { entryChanges, entryResult, type EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import { decodeLogEntryChanges, readEntryTransactionResult, type LogEntryChange } from '../../../core/protocol/wire/entry-changes.js';
 import {
-  entryContent,
+  decodeEntryContent,
   highestEntryFormat,
   isMultiKeyEntry,
   type Entry,
   toKeyString,
 } from '../../../core/protocol/wire/entry.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
-import { oldestFormat } from '../../../core/ring/data-format.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
 import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
-import { applicationIds, migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
+import { sqliteApplicationIds, migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   isDiskFullError,
   isLockError,
-  toOpenError,
+  toDatabaseOpenError,
   toStorageError,
   withStorageError,
 } from '../storage-error.js';
@@ -56,7 +56,7 @@ export interface TableFileOptions {
 /** Whether a transaction is synced to disk when it commits, or only by a later checkpoint. */
 type Durability = 'durable' | 'buffered';
 
-export interface ApplyBatch {
+export interface EntryBatchToApply {
   partition: number;
   entries: readonly Entry[];
 }
@@ -69,12 +69,12 @@ export interface StagedChunkId {
   last: boolean;
 }
 
-export interface StagedChunk extends StagedChunkId {
+export interface StagedSnapshotChunk extends StagedChunkId {
   rows: Uint8Array;
 }
 
 export type ApplyOutcome = 'applied' | 'full';
-export type StageOutcome = 'staged' | 'full' | 'malformed';
+export type ChunkStagingOutcome = 'staged' | 'full' | 'malformed';
 
 export class TableFile {
   readonly database: Database.Database;
@@ -87,10 +87,10 @@ export class TableFile {
   private synced: AppliedPosition[];
   private failed = false;
   /** The highest data format that the file has been migrated for since it was opened. */
-  private format = oldestFormat;
+  private format = oldestDataFormat;
 
   /**
-   * Opens the table. @throws ForeignStoreError, DataLossError (a partition's metadata is corrupt), StorageError
+   * Opens the table. @throws StoreIdentityMismatchError, DataLossError (a partition's metadata is corrupt), StorageError
    */
   constructor(source: Database.Database | string, options: TableFileOptions) {
     let opened: Database.Database | null = null;
@@ -99,7 +99,7 @@ export class TableFile {
       this.database = source;
       configure(this.database, options.maxPages);
       this.migrations = options.migrations ?? tableMigrations;
-      migrateSchema(this.database, applicationIds.table, this.migrations);
+      migrateSchema(this.database, sqliteApplicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
       migrateIdempotencyRows(this.database);
@@ -109,7 +109,7 @@ export class TableFile {
       this.synced = this.positions();
     } catch (error) {
       opened?.close();
-      throw toOpenError('the table file', error);
+      throw toDatabaseOpenError('the table file', error);
     }
   }
 
@@ -129,7 +129,7 @@ export class TableFile {
   }
 
   /** Reads the rows in a key range of a partition. @throws StorageError */
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return this.reader.readRange(partition, read);
   }
 
@@ -168,7 +168,7 @@ export class TableFile {
    * @param dataFormat - The data format that the ring has enabled.
    * @throws StorageError
    */
-  apply(batches: readonly ApplyBatch[], dataFormat = oldestFormat): ApplyOutcome {
+  apply(batches: readonly EntryBatchToApply[], dataFormat = oldestDataFormat): ApplyOutcome {
     const merged = new Map<number, Entry[]>();
     for (const { partition, entries } of batches) {
       const existing = merged.get(partition);
@@ -194,18 +194,18 @@ export class TableFile {
   /** Applies one partition's entries. Only the last change of each key is written, in key order. */
   private applyTo(replica: TableReplica, entries: readonly Entry[]): void {
     const { partition, slot } = replica;
-    const latestChanges = new Map<string, EntryChange>();
+    const latestChanges = new Map<string, LogEntryChange>();
     const idempotencyRows: IdempotencyRow[] = [];
     for (const entry of entries) {
       if (entry.seq <= replica.appliedSeq) continue;
       const isContiguous = entry.seq === replica.appliedSeq + 1 || !isRuleEnabled('contiguous-prefix');
       assert(isContiguous, 'entries must be applied without gaps');
-      const content = entryContent(entry);
+      const content = decodeEntryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
-      for (const change of entryChanges(entry)) latestChanges.set(toKeyString(change.key), change);
+      for (const change of decodeLogEntryChanges(entry)) latestChanges.set(toKeyString(change.key), change);
       if (content.idempotencyKey === '') continue;
-      const result = isMultiKeyEntry(entry) ? entryResult(entry) : null;
+      const result = isMultiKeyEntry(entry) ? readEntryTransactionResult(entry) : null;
       idempotencyRows.push(toIdempotencyRow(content, replica.appliedLogTime, result));
     }
     for (const key of [...latestChanges.keys()].sort()) {
@@ -243,7 +243,7 @@ export class TableFile {
    *
    * @throws StorageError
    */
-  stage(partition: number, chunk: StagedChunk): StageOutcome {
+  stage(partition: number, chunk: StagedSnapshotChunk): ChunkStagingOutcome {
     const records = parseSnapshotChunk(partition, chunk.atSeq, chunk.rows);
     return records === null ? 'malformed' : this.stageRecords(partition, chunk, records);
   }
@@ -252,7 +252,7 @@ export class TableFile {
    * Stores one chunk of an incoming snapshot like {@link stage}, but takes already parsed and verified
    * records.
    */
-  stageRecords(partition: number, chunkId: StagedChunkId, records: readonly SnapshotRecord[]): StageOutcome {
+  stageRecords(partition: number, chunkId: StagedChunkId, records: readonly SnapshotRecord[]): ChunkStagingOutcome {
     const { number, atSeq, chunk, last } = chunkId;
     const existing = this.slots.stage(partition);
     const isNext = existing?.number === number && existing.atSeq === atSeq && existing.nextChunk === chunk;
@@ -370,7 +370,7 @@ export class TableFile {
         throw error instanceof AssertionError ? error : toStorageError(operation, error);
       this.slots.load();
       this.idempotencyRecords.clearCache();
-      this.format = oldestFormat;
+      this.format = oldestDataFormat;
       this.failed = false;
       return false;
     } finally {

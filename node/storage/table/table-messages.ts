@@ -3,7 +3,7 @@
  */
 import type { Limits } from '../../../core/limits.js';
 import type { AppliedPosition } from '../../ports.js';
-import type { ApplyOutcome, StagedChunk, StageOutcome } from './table-file.js';
+import type { ApplyOutcome, StagedSnapshotChunk, ChunkStagingOutcome } from './table-file.js';
 
 export interface TableWriterData {
   path: string;
@@ -22,17 +22,17 @@ export type TableRequest =
   | { type: 'openSnapshot'; id: number; partition: number }
   | { type: 'readSnapshot'; id: number; handle: number; maxBytes: number }
   | { type: 'closeSnapshot'; handle: number }
-  | { type: 'stage'; id: number; partition: number; chunk: StagedChunk }
+  | { type: 'stage'; id: number; partition: number; chunk: StagedSnapshotChunk }
   | { type: 'installSnapshot'; id: number; partition: number; stageNumber: number }
   | { type: 'drop'; id: number; partition: number }
   | { type: 'close'; id: number };
 
-export interface TableResults {
+export interface TableResultByRequest {
   applied: { outcome: ApplyOutcome };
   synced: { positions: AppliedPosition[] };
   snapshotOpened: { handle: number; atSeq: number };
   snapshotRead: { rows: Uint8Array; last: boolean };
-  staged: { outcome: StageOutcome };
+  staged: { outcome: ChunkStagingOutcome };
   /**
    * Result of installing a snapshot. `logTime` is the timestamp of the latest log entry that the snapshot
    * includes.
@@ -42,8 +42,8 @@ export interface TableResults {
 }
 
 export type TableResult = {
-  [K in keyof TableResults]: { type: K; id: number } & TableResults[K];
-}[keyof TableResults];
+  [K in keyof TableResultByRequest]: { type: K; id: number } & TableResultByRequest[K];
+}[keyof TableResultByRequest];
 
 export type TableReply =
   | { type: 'opened' }

@@ -1,10 +1,10 @@
 /** Scans ranges of a partition's keys in the table file, in key order. */
 import { Buffer } from 'node:buffer';
 import type Database from 'better-sqlite3';
-import { positionAfterKey, keyspaceEnd } from '../../../core/protocol/model/key-range.js';
-import type { RangeRead, RangeRow, TableRange } from '../../../core/protocol/messages/range-read.js';
+import { rangeBoundAfterKey, keyspaceEnd } from '../../../core/protocol/model/key-range.js';
+import type { PartitionRangeRead, RangeRow, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
-import type { RowColumns } from './snapshot-record.js';
+import type { TableRowColumns } from './snapshot-record.js';
 
 type MultiPartitionColumns = [partition: number, appliedSeq: number, keys: string];
 type KeyColumns = [hex: string, epoch: number, seq: number, contentType: string];
@@ -37,7 +37,7 @@ export class TableRangeScanner {
    * Cached results of the last key scan that covered several partitions in one statement. A partition's
    * result is removed when it is returned.
    */
-  private cachedScan: { read: RangeRead; found: Map<number, TableRange> } | null = null;
+  private cachedScan: { read: PartitionRangeRead; found: Map<number, TableRangeResult> } | null = null;
 
   constructor(database: Database.Database) {
     const inBothOrders = <Values extends unknown[], Columns>(sql: (order: string) => string) => ({
@@ -45,7 +45,7 @@ export class TableRangeScanner {
       reverse: database.prepare<Values, Columns>(sql('DESC')).raw(),
     });
     this.slotStatement = database.prepare<[number], [number, number]>(slotSql).raw();
-    this.rowStatements = inBothOrders<RangeValues, RowColumns>(rowsSql);
+    this.rowStatements = inBothOrders<RangeValues, TableRowColumns>(rowsSql);
     this.countStatement = database.prepare<RangeValues, number>(countSql).pluck();
     this.keyStatement = database.prepare<RangeValues, Uint8Array>(keyAtOffsetSql).pluck();
     this.multiPartitionStatements = inBothOrders<MultiPartitionValues, MultiPartitionColumns>(
@@ -61,11 +61,11 @@ export class TableRangeScanner {
   }
 
   /** Reads a key range of a partition. Must be called inside a read transaction. */
-  read(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  read(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return read.wanted === 'keys' ? this.readKeys(partition, read) : this.readPartition(partition, read);
   }
 
-  private readKeys(partition: number, read: RangeRead): TableRange {
+  private readKeys(partition: number, read: PartitionRangeRead): TableRangeResult {
     const partitions = read.together ?? [partition];
     if (this.cachedScan?.read !== read || !this.cachedScan.found.has(partition))
       this.cachedScan = { read, found: this.readMultiPartition(read, JSON.stringify(partitions)) };
@@ -75,10 +75,10 @@ export class TableRangeScanner {
     return table;
   }
 
-  private readMultiPartition(read: RangeRead, partitions: string): Map<number, TableRange> {
+  private readMultiPartition(read: PartitionRangeRead, partitions: string): Map<number, TableRangeResult> {
     const { range, limit, isReverse } = read;
     const statement = this.multiPartitionStatements[isReverse ? 'reverse' : 'forward'];
-    const found = new Map<number, TableRange>();
+    const found = new Map<number, TableRangeResult>();
     const all = statement.all(range.start, range.end ?? keyspaceEnd, limit, partitions);
     for (const [partition, appliedSeq, keys] of all) {
       const rows = (JSON.parse(keys) as KeyColumns[]).map(([hex, epoch, seq, contentType]) => {
@@ -89,9 +89,9 @@ export class TableRangeScanner {
     return found;
   }
 
-  private readPartition(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  private readPartition(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     const [slot, appliedSeq] = this.slotStatement.get(partition) ?? [0, 0];
-    const empty: TableRange = { rows: [], count: 0, next: null, appliedSeq };
+    const empty: TableRangeResult = { rows: [], count: 0, next: null, appliedSeq };
     if (slot === 0) return empty;
     const { start, end } = read.range;
     const values: RangeValues = [slot, start, end ?? keyspaceEnd, read.limit];
@@ -118,5 +118,5 @@ export class TableRangeScanner {
 function continuationKey(rows: readonly RangeRow[], limit: number, isReverse: boolean): Uint8Array | null {
   const last = rows.at(-1)?.key;
   if (last === undefined || rows.length < limit) return null;
-  return isReverse ? last : positionAfterKey(last);
+  return isReverse ? last : rangeBoundAfterKey(last);
 }

@@ -4,7 +4,7 @@
  */
 import type Database from 'better-sqlite3';
 import type { Row } from '../../../core/protocol/model/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
@@ -58,7 +58,7 @@ export class TableReader {
   }
 
   /** Reads the rows in a key range of a partition. @throws StorageError if the file cannot be read. */
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return catchCorruption(() => this.ranges.read(partition, read));
   }
 

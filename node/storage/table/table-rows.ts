@@ -1,6 +1,6 @@
 /** Statements that write and delete the table's rows. */
 import type Database from 'better-sqlite3';
-import type { EntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import type { LogEntryChange } from '../../../core/protocol/wire/entry-changes.js';
 import { rowChecksum, type StoredRow } from '../../../platform/row-checksum.js';
 
 export class TableRows {
@@ -21,7 +21,7 @@ export class TableRows {
   }
 
   /** Applies one change of an entry to its row. */
-  applyContent(partition: number, slot: number, content: EntryChange): void {
+  applyContent(partition: number, slot: number, content: LogEntryChange): void {
     if (content.kind === 'delete') {
       this.remove.run(slot, content.key);
       return;

@@ -6,13 +6,13 @@ import type Database from 'better-sqlite3';
 import { isCorruptionError, toStorageError } from '../storage-error.js';
 import { isValidIdempotencyBlock } from './idempotency-blocks.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
-import type { RowColumns } from './snapshot-record.js';
+import type { TableRowColumns } from './snapshot-record.js';
 
 /**
  * The columns that the corruption check reads for one row. `idByKey` is the row ID found by looking up the
  * row's key in the index. It equals `id` unless the index is corrupt.
  */
-type ScrubColumns = [id: number, partition: number | null, idByKey: number | null, ...row: RowColumns];
+type ScrubColumns = [id: number, partition: number | null, idByKey: number | null, ...row: TableRowColumns];
 type BlockColumns = [id: number, partition: number | null, lastSeq: number, json: string, checksum: number];
 
 const rowsSql = `
@@ -45,7 +45,7 @@ LEFT JOIN replicas ON replicas.slot = found.slot`;
 const nextPhase = { rows: 'keys', keys: 'blocks', blocks: 'rows' } as const;
 type Phase = keyof typeof nextPhase;
 
-export class TableScrub {
+export class TableScrubber {
   private readonly rowStatement;
   private readonly keyStatement;
   private readonly blockStatement;

@@ -16,7 +16,7 @@ import type { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableFile } from './table-file.js';
 import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-messages.js';
 import { TableVacuum, type DiskCapacity } from './table-vacuum.js';
-import { TableScrub } from './table-scrub.js';
+import { TableScrubber } from './table-scrub.js';
 
 /** Free disk space below which the WAL is checkpointed after every write. */
 const lowSpaceBytes = 512 * 1024 * 1024;
@@ -33,7 +33,7 @@ const reclaimIntervalMs = 20;
 
 class TableWriter {
   private readonly table: TableFile;
-  private readonly scrub: TableScrub;
+  private readonly scrub: TableScrubber;
   private readonly vacuum: TableVacuum;
   private readonly snapshots = new Map<number, PartitionSnapshotReader>();
   private nextHandle = 1;
@@ -57,7 +57,7 @@ class TableWriter {
   ) {
     this.stats = new StorageStats(data.stats);
     this.table = new TableFile(data.path, { newStoreId: '', limits: data.limits });
-    this.scrub = new TableScrub(this.table.database);
+    this.scrub = new TableScrubber(this.table.database);
     this.vacuum = new TableVacuum(this.table.database, data.vacuumDelayMs);
     this.scrubTimer = setInterval(() => this.guard(() => this.runHousekeeping()), scrubIntervalMs);
     port.on('message', (request: TableRequest) => {

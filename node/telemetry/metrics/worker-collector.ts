@@ -1,10 +1,10 @@
 /** Registers the worker's metrics, which are read from its components at scrape time. */
-import { slowestLag } from '../../../core/replication/state/replica-lag.js';
-import type { Leader } from '../../../core/replication/state/leader.js';
-import { entryBytesUpTo, type Replica } from '../../../core/replication/state/replica.js';
+import { slowestVoterLag } from '../../../core/replication/state/replica-lag.js';
+import type { LeaderState } from '../../../core/replication/state/leader.js';
+import { sumEntryBytesUpToSeq, type Replica } from '../../../core/replication/state/replica.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
-import type { RejectedConfiguration } from '../status/rejected-configuration.js';
+import type { ConfigRejectionTracker } from '../status/rejected-configuration.js';
 import type { Worker } from '../../replica/worker.js';
 import {
   accessMetrics,
@@ -22,7 +22,7 @@ export interface WorkerMetricsSource {
   worker: Worker;
   peers: { loadOf(peer: WorkerId): { queuedBytes: number; idleForMs: number } | null };
   isLeaving: () => boolean;
-  rejected: RejectedConfiguration;
+  rejected: ConfigRejectionTracker;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
 }
@@ -102,7 +102,7 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
    * Registers a gauge that evaluates the callback `of` for each partition that this worker leads, and reports
    * the largest result.
    */
-  const gaugeMax = (metric: Gauge, of: (replica: Replica, leader: Leader) => number) =>
+  const gaugeMax = (metric: Gauge, of: (replica: Replica, leader: LeaderState) => number) =>
     metrics.gauge(metric, () =>
       worker.inspect().reduce((greatest, replica) => {
         const { leader } = replica;
@@ -114,8 +114,8 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
   gaugeMax(replicationMetrics.oldestUncommitted, (_, { pending }) =>
     pending[0] === undefined ? 0 : (now() - pending[0].acceptedAt) / 1_000,
   );
-  gaugeMax(replicationMetrics.lagEntries, (replica, leader) => slowestLag(replica, leader).entries);
-  gaugeMax(replicationMetrics.lagSeconds, (replica, leader) => slowestLag(replica, leader).lagMs / 1_000);
+  gaugeMax(replicationMetrics.lagEntries, (replica, leader) => slowestVoterLag(replica, leader).entries);
+  gaugeMax(replicationMetrics.lagSeconds, (replica, leader) => slowestVoterLag(replica, leader).lagMs / 1_000);
   gaugeSum(replicationMetrics.corrupt, ({ corrupt }) => (corrupt ? 1 : 0));
   const receiving = sum(({ receiver }) => ((receiver?.snapshot ?? null) === null ? 0 : 1));
   metrics.gauge(replicationMetrics.snapshotsInProgress, () => [
@@ -123,7 +123,7 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
     [{ direction: 'received' }, receiving()],
   ]);
   gaugeSum(storageMetrics.applyLagEntries, applyLag);
-  gaugeSum(storageMetrics.applyLagBytes, ({ log }) => entryBytesUpTo(Infinity, log.tail));
+  gaugeSum(storageMetrics.applyLagBytes, ({ log }) => sumEntryBytesUpToSeq(Infinity, log.tail));
   gaugeSum(storageMetrics.retained, ({ log }) => log.bytes);
 }
 
@@ -138,7 +138,7 @@ function registerPartitionMetrics(metrics: Metrics, worker: Worker): void {
     worker.inspect().flatMap((replica) => {
       const { leader, partition } = replica;
       if (leader?.active !== true) return [];
-      return [[{ partition: String(partition) }, slowestLag(replica, leader).entries] as const];
+      return [[{ partition: String(partition) }, slowestVoterLag(replica, leader).entries] as const];
     }),
   );
 }

@@ -1,13 +1,13 @@
 /** Declarations of all worker metrics. `docs/reference/metrics.md` is generated from them. */
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
-import { batchBuckets, latencyBuckets } from '../../../core/histogram.js';
+import { batchSizeBuckets, latencyBuckets } from '../../../core/histogram.js';
 import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/declaration.js';
 import { processMetrics } from '../../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../../platform/stream/stream-metrics.js';
 
 export const requestMethods = ['GET', 'HEAD', 'PUT', 'DELETE', 'POST'] as const;
 export const statusCodeClasses = ['2xx', '3xx', '4xx', '5xx'] as const;
-export const failureReasons = [
+export const requestFailureReasons = [
   'no_quorum',
   'moving',
   'unavailable',
@@ -61,7 +61,7 @@ export const requestMetrics = {
     'Operations that did not reach a quorum, by operation and reason. no_quorum, unavailable: too few ' +
       'replicas responded in time; outcome_unknown: a write may or may not have been applied; moving: a ' +
       'primary handover took too long; overloaded, disk_full: rejected immediately.',
-    { operation: ['read', 'write'], reason: failureReasons },
+    { operation: ['read', 'write'], reason: requestFailureReasons },
   ),
   forwards: counter(
     'kvorum_forwards_total',
@@ -236,7 +236,7 @@ export const storageMetrics = {
   batch: histogram(
     'kvorum_log_commit_entries',
     'Entries made durable per fsync. Batches grow with load.',
-    batchBuckets,
+    batchSizeBuckets,
   ),
   fsync: histogram(
     'kvorum_log_fsync_duration_seconds',

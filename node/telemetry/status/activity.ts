@@ -5,7 +5,7 @@
 import { readdir, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import {
-  slotMs,
+  latencySlotMs,
   type LatencyHistory,
   type LatencySlotCounts,
 } from '../../../core/status-snapshot/latency-history.js';
@@ -31,7 +31,7 @@ export interface WorkerActivityReport {
   disk: DiskUsage | null;
 }
 
-export interface ActivitySource {
+export interface WorkerActivitySource {
   worker: string;
   bootId: string;
   directory: string;
@@ -42,10 +42,10 @@ export interface ActivitySource {
 /**
  * Returns the worker's disk usage and its write statistics for each time interval from number `since` onward.
  */
-export async function readActivity(source: ActivitySource, since: number): Promise<WorkerActivityReport> {
+export async function readWorkerActivity(source: WorkerActivitySource, since: number): Promise<WorkerActivityReport> {
   const { worker, bootId, directory, latency, wall } = source;
   const slots = latency.from(since, wall());
-  return { worker, bootId, slotMs, slots, disk: await readDiskUsage(directory) };
+  return { worker, bootId, slotMs: latencySlotMs, slots, disk: await readDiskUsage(directory) };
 }
 
 async function readDiskUsage(directory: string): Promise<DiskUsage | null> {

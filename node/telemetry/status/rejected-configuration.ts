@@ -13,7 +13,7 @@ export interface ConfigurationRejection {
   reason: string;
 }
 
-export class RejectedConfiguration {
+export class ConfigRejectionTracker {
   private readonly sources = new Map<ConfigurationKind, () => string>();
 
   /**

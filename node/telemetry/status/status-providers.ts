@@ -1,10 +1,10 @@
 /** Implements the status endpoints and health probes of a running worker. All state is read on demand. */
-import { readActivity, type ActivitySource } from './activity.js';
-import type { RejectedConfiguration } from './rejected-configuration.js';
+import { readWorkerActivity, type WorkerActivitySource } from './activity.js';
+import type { ConfigRejectionTracker } from './rejected-configuration.js';
 import {
   buildStatusResponse,
   explainKey,
-  localViewHeader,
+  localStatusOnlyHeader,
   type KeyExplanation,
   type LocalWorkerState,
   type StatusProviders,
@@ -13,8 +13,8 @@ import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { Worker } from '../../replica/worker.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
-import type { Probes } from '../../../platform/http/probe-routes.js';
-import { fetchFromProcess } from '../../../platform/http/internal-client.js';
+import type { HealthProbes } from '../../../platform/http/probe-routes.js';
+import { fetchInternalJson } from '../../../platform/http/internal-client.js';
 import { decodeKey } from '../../service/json-fields.js';
 
 export interface StatusSources {
@@ -26,14 +26,14 @@ export interface StatusSources {
   /** Returns true if access control is enabled but no access policy is loaded. */
   isPolicyMissing: () => boolean;
   tls: { readonly mode: TlsMode; readonly isCertificateMissing: boolean };
-  rejected: RejectedConfiguration;
+  rejected: ConfigRejectionTracker;
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
   /** Tracks the age of pending partition reconfigurations. It is updated with each new ring configuration. */
   reconfigurations: PendingReconfigurations;
   /** Returns the monotonic time in milliseconds. */
   now: () => number;
-  activity: ActivitySource;
+  activity: WorkerActivitySource;
 }
 
 export function createStatusProviders(sources: StatusSources): StatusProviders {
@@ -47,7 +47,7 @@ export function createStatusProviders(sources: StatusSources): StatusProviders {
       if (own === null || source === 'own' || !localState.isConnected(own.primary)) return own;
       return (await fetchExplanationFromPrimary(own, key, sources.keys)) ?? own;
     },
-    activity: (since) => readActivity(sources.activity, since),
+    activity: (since) => readWorkerActivity(sources.activity, since),
   };
 }
 
@@ -90,7 +90,7 @@ function isIsolated(sources: StatusSources): boolean {
  * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
  * not get a worker killed.
  */
-export function createWorkerProbes(sources: StatusSources): Probes {
+export function createWorkerProbes(sources: StatusSources): HealthProbes {
   const { worker, isLeaving, isPolicyMissing, tls } = sources;
   return {
     live: () => null,
@@ -123,8 +123,8 @@ async function fetchExplanationFromPrimary(
   if (url === null) return null;
   const query = new URLSearchParams({ key: decodeKey(key) });
   try {
-    const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localViewHeader]: 'true' } };
-    const seen = (await fetchFromProcess(keys, { ...request, ...fetchLimits })) as KeyExplanation;
+    const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localStatusOnlyHeader]: 'true' } };
+    const seen = (await fetchInternalJson(keys, { ...request, ...fetchLimits })) as KeyExplanation;
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;

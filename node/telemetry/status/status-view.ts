@@ -4,7 +4,7 @@
  */
 import { httpUrl } from '../../../core/address.js';
 import {
-  commitQuorum,
+  commitQuorumSize,
   type PartitionRecord,
   type RingRecord,
   type WorkerId,
@@ -105,7 +105,7 @@ export interface KeyExplanation {
 }
 
 /** Request header that asks for the receiving worker's own view, without consulting the primary. */
-export const localViewHeader = 'Kvorum-Own-View';
+export const localStatusOnlyHeader = 'Kvorum-Own-View';
 
 /** The state that a worker needs, besides the ring configuration, to build its status responses. */
 export interface LocalWorkerState {
@@ -180,7 +180,7 @@ function countPartition(
   totals: PartitionTotals,
 ): void {
   totals.total += 1;
-  if (usable < commitQuorum(record.voters.length)) totals.withoutQuorum += 1;
+  if (usable < commitQuorumSize(record.voters.length)) totals.withoutQuorum += 1;
   if (usable >= replicationFactor) totals.fullyReplicated += 1;
   else totals.underReplicated += 1;
   if (record.voters.length < safeReplicationFactor) totals.lowReplicationFactor += 1;
@@ -195,7 +195,7 @@ export function explainKey(
   const partition = partitionOf(key, ring.partitionCount);
   const record = ring.partitions[partition];
   if (record === undefined) return null;
-  const quorum = commitQuorum(record.voters.length);
+  const quorum = commitQuorumSize(record.voters.length);
   return {
     key: decodeKey(key),
     partition,

@@ -19,12 +19,12 @@ import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { isTerminating, nameOf, uidOf, type ApiObject } from '../api/api-objects.js';
 import {
   describeApiFailure,
-  isRefused,
+  hasErrorStatus,
   type ApiResponse,
   type ClusterContext,
 } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
-import type { ClusterSource, ClusterWithEffectiveSpec } from '../cluster-source.js';
+import type { ClusterResourceProvider, ClusterWithEffectiveSpec } from '../cluster-source.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { parseKvorumCluster } from '../objects/cluster-spec.js';
@@ -50,7 +50,7 @@ import { asObject } from '../objects/untrusted-fields.js';
 
 export interface AccessReconcilerOptions extends ClusterContext {
   fetchPublic: IssuerKeyFetcherOptions['fetchPublic'];
-  source: Pick<ClusterSource, 'current' | 'writeStatus'>;
+  source: Pick<ClusterResourceProvider, 'current' | 'writeStatus'>;
   watches: Pick<ClusterWatches, 'accesses'>;
   /**
    * Returns the `metadata.generation` of the installed KvorumAccess CRD. Returns null if an outdated CRD may
@@ -278,7 +278,7 @@ export class AccessReconciler {
     if (response.type === 'done') return true;
     const reason = describeApiFailure(response);
     // A 404 or 409 only means that the watch cache is stale.
-    if (!isRefused(response, 404, 409))
+    if (!hasErrorStatus(response, 404, 409))
       this.options.warn('cannot write the access policy status', { resource, name, reason });
     return false;
   }

@@ -1,5 +1,5 @@
 /** Builds the statuses that report access policy propagation, for KvorumAccess and KvorumCluster objects. */
-import { epochsMax } from '../../../core/ring/epoch-bounds.js';
+import { maxEpochNumber } from '../../../core/ring/epoch-bounds.js';
 import { parseIssuers } from '../../../platform/access/compiled-policy.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
@@ -8,8 +8,8 @@ import type { ReportedPolicyVersion } from '../controller-host.js';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
 import { asObject, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
-import { clusterAccessStatus } from '../schemas/cluster.js';
-import { parseFields } from '../schemas/parse-fields.js';
+import { clusterAccessStatusSchema } from '../schemas/cluster.js';
+import { parseValidFields } from '../schemas/parse-fields.js';
 
 /** The status of a KvorumAccess. */
 export interface AccessStatus {
@@ -37,11 +37,11 @@ export interface ClusterAccessStatus {
 export function parseAccessStatus(status: unknown): Partial<ClusterAccessStatus> | null {
   const { access } = asObject(status);
   if (!isJsonObject(access)) return null;
-  const { version, issuers, ...others } = parseFields(clusterAccessStatus, access).fields;
+  const { version, issuers, ...others } = parseValidFields(clusterAccessStatusSchema, access).fields;
   return {
     ...(others as Partial<ClusterAccessStatus>),
     // Workers would reject all versions that follow one out of range.
-    ...(version !== undefined && version < epochsMax ? { version } : {}),
+    ...(version !== undefined && version < maxEpochNumber ? { version } : {}),
     issuers: parseIssuers(asArray(issuers).filter(isIssuer)),
   };
 }
@@ -99,7 +99,7 @@ export interface AccessStatusInput {
 export function buildAccessStatus(object: ApiObject, input: AccessStatusInput): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
   const ready = { type: 'Ready', ...describeReadiness(nameOf(object), input), observedGeneration };
-  const { conditions } = parseFields(accessObjectStatus, asObject(object).status).fields;
+  const { conditions } = parseValidFields(accessObjectStatus, asObject(object).status).fields;
   const enforcedBy = input.problem === '' ? input.enforced.text : '';
   return { observedGeneration, enforcedBy, conditions: [buildCondition(ready, conditions, input.wallMs)] };
 }

@@ -35,7 +35,7 @@ export interface ApiList {
   items?: ApiObject[] | null;
 }
 
-export function itemsOf({ items }: ApiList): ApiObject[] {
+export function apiListItems({ items }: ApiList): ApiObject[] {
   return items ?? [];
 }
 
@@ -82,12 +82,12 @@ export interface RequestMetadata {
   createdAtMs: number;
 }
 
-export function requestMetadata(object: ApiObject, cluster = ''): RequestMetadata {
+export function readRequestMetadata(object: ApiObject, cluster = ''): RequestMetadata {
   const createdAtMs = parseTime(object.metadata?.creationTimestamp);
   return { name: nameOf(object), uid: uidOf(object), cluster, createdAtMs };
 }
 
 /** Comparator that orders objects by creation time, and then by name. */
-export function oldestFirst(a: RequestMetadata, b: RequestMetadata): number {
+export function compareByCreationTime(a: RequestMetadata, b: RequestMetadata): number {
   return a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1);
 }

@@ -28,13 +28,13 @@ export interface ApiRequest {
 export const fieldManager = 'kvorum-operator';
 
 /** Returns a server-side apply request that takes ownership of conflicting fields. */
-export function applyRequest(path: string, body: object, manager = fieldManager): ApiRequest {
+export function serverSideApplyRequest(path: string, body: object, manager = fieldManager): ApiRequest {
   const query = { fieldManager: manager, force: 'true' };
   return { method: 'PATCH', path, query, body, contentType: 'application/apply-patch+yaml' };
 }
 
 /** Returns a JSON merge patch request. */
-export function patchRequest(path: string, body: object, query: Record<string, string> = {}): ApiRequest {
+export function mergePatchRequest(path: string, body: object, query: Record<string, string> = {}): ApiRequest {
   const contentType = 'application/merge-patch+json';
   return { method: 'PATCH', path, query: { fieldManager, ...query }, body, contentType };
 }
@@ -91,7 +91,7 @@ export interface ClusterContext extends ApiContext {
 }
 
 /** Returns whether the API server responded with one of the given HTTP error statuses. */
-export function isRefused(response: ApiResponse, ...statuses: number[]): boolean {
+export function hasErrorStatus(response: ApiResponse, ...statuses: number[]): boolean {
   return response.type === 'refused' && statuses.includes(response.status);
 }
 

@@ -11,7 +11,7 @@
  * The client library's informer is not used. It stops at the first error, never relists automatically, and
  * backs off for up to 30 seconds after watches without events, which would delay detecting the loss of a pod.
  */
-import { itemsOf, nameOf, type ApiList, type ApiObject } from './api-objects.js';
+import { apiListItems, nameOf, type ApiList, type ApiObject } from './api-objects.js';
 import { describeApiFailure, type ApiTransport, type WatchEvent } from './api-transport.js';
 import type { Timers } from '../../ports.js';
 
@@ -128,7 +128,7 @@ export class ListWatch<T extends ApiObject> {
     }
     this.problem = '';
     const list = response.body as ApiList;
-    this.objects = new Map(itemsOf(list).map((item) => [nameOf(item), item as T]));
+    this.objects = new Map(apiListItems(list).map((item) => [nameOf(item), item as T]));
     this.version = list.metadata?.resourceVersion ?? '';
     this.synced = true;
     this.isListing = false;

@@ -2,7 +2,7 @@
 import type { z } from 'zod';
 import { emptyRetentionCounts, type RetentionCounts } from '../../../core/backup/retention.js';
 import { parseDurationMs, SettingError } from '../../../platform/configuration/setting.js';
-import { requestMetadata, type ApiObject, type RequestMetadata } from '../api/api-objects.js';
+import { readRequestMetadata, type ApiObject, type RequestMetadata } from '../api/api-objects.js';
 import { isRestoredByVelero } from '../objects/velero.js';
 import {
   backupSpec,
@@ -11,7 +11,7 @@ import {
   scheduleSpec,
   scheduleStatus,
 } from '../schemas/backup.js';
-import { parseFields } from '../schemas/parse-fields.js';
+import { parseValidFields } from '../schemas/parse-fields.js';
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { parseTime } from '../../timestamps.js';
 
@@ -53,27 +53,27 @@ const [partialBackupSpec, partialScheduleSpec] = [backupSpec.partial(), schedule
 
 export function parseBackup(object: ApiObject): KvorumBackup {
   const { spec, status } = withCurrentFieldNames('kvorumbackups', object);
-  const { fields } = parseFields(partialBackupSpec, spec);
+  const { fields } = parseValidFields(partialBackupSpec, spec);
   const { cluster, timeout = defaultBackupTimeout, retainUntil } = fields;
   return {
-    ...requestMetadata(object, cluster),
+    ...readRequestMetadata(object, cluster),
     timeoutMs: parseTimeout(timeout),
     keepUntilMs: parseTime(retainUntil),
     schedule: object.metadata?.labels?.[scheduleLabel] ?? '',
     isFromVelero: isRestoredByVelero(object),
-    status: parseFields(backupStatus, status).fields as BackupStatus,
+    status: parseValidFields(backupStatus, status).fields as BackupStatus,
   };
 }
 
 export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
   const { spec, status } = withCurrentFieldNames('kvorumbackupschedules', object);
-  const { fields, isInvalid } = parseFields(partialScheduleSpec, spec);
+  const { fields, isInvalid } = parseValidFields(partialScheduleSpec, spec);
   const { cluster, schedule = '', timeZone = null, timeout = defaultBackupTimeout, testRestore } = fields;
   const retention = { ...emptyRetentionCounts, ...fields.retention };
   // Applying only the valid part of a policy would delete backups that the rest retains.
   const hasPolicy = !isInvalid('retention') && Object.values(retention).some((count) => count > 0);
   return {
-    ...requestMetadata(object, cluster),
+    ...readRequestMetadata(object, cluster),
     cron: schedule,
     timeZone,
     timeout,
@@ -81,7 +81,7 @@ export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
     retention: hasPolicy ? retention : null,
     testIntervalMs: testRestore === undefined ? null : parseDurationMs(testRestore.interval),
     decryptionSecret: testRestore?.decryptionKey?.secretName ?? '',
-    status: parseFields(scheduleStatus, status).fields,
+    status: parseValidFields(scheduleStatus, status).fields,
   };
 }
 

@@ -23,7 +23,7 @@ import {
   type KvorumBackupSchedule,
 } from './backup-objects.js';
 import {
-  nextDueTime,
+  earliestDueBackupTime,
   failedBackupStatus,
   mostFrequentSchedule,
   nextPendingBackup,
@@ -34,8 +34,8 @@ import {
   expiredBackupObjects,
 } from './plan-backups.js';
 import type { TestRestoreReconciler } from './test-restore-reconciler.js';
-import { isRefused } from '../api/api-transport.js';
-import { oldestFirst } from '../api/api-objects.js';
+import { hasErrorStatus } from '../api/api-transport.js';
+import { compareByCreationTime } from '../api/api-objects.js';
 
 export interface BackupReconcilerOptions extends ReconcileLoopOptions {
   /** Returns the `BackupRunner` of the running controller, or null if no controller is running. */
@@ -153,7 +153,7 @@ export class BackupReconciler {
     const wall = timers.wall();
     const { name, cron, timeZone, timeout } = schedule;
     try {
-      const due = nextDueTime(schedule, wall);
+      const due = earliestDueBackupTime(schedule, wall);
       if (due !== null) {
         const labels = { [scheduleLabel]: name, ...veleroExcludeLabels };
         const metadata = { name: scheduledBackupName(schedule, due), labels };
@@ -161,7 +161,7 @@ export class BackupReconciler {
         const body = { apiVersion: kvorumApiVersion, kind: 'KvorumBackup', metadata, spec };
         const created = await saveObject(this.options, 'kvorumbackups', body);
         // A 409 means that the object already exists, which counts as success.
-        if (created.type !== 'done' && !isRefused(created, 409)) return;
+        if (created.type !== 'done' && !hasErrorStatus(created, 409)) return;
       }
       const nextMs = nextScheduledTime(cron, timeZone, wall);
       await this.writeSchedule(schedule, { lastMs: due ?? undefined, nextMs, message: '' });
@@ -192,7 +192,7 @@ export class BackupReconciler {
     const target = this.options.target();
     const successful = own.filter(({ status }) => status.phase === 'Completed');
 
-    const state = JSON.stringify([target, successful.sort(oldestFirst).at(-1)?.uid]);
+    const state = JSON.stringify([target, successful.sort(compareByCreationTime).at(-1)?.uid]);
     if (target === null || this.listedState === state) return;
     if (this.listingRunner === runner || timers.now() < this.retryAt) return;
     this.listingRunner = runner;

@@ -3,11 +3,11 @@ import type { BackupProgress } from '../../../core/backup/backup-machine.js';
 import { isBackupId } from '../../../core/backup/target-layout.js';
 import {
   mergeRetentionPolicies,
-  type BackupGroup,
+  type BackupRetentionGroup,
   type RetentionPolicy,
 } from '../../../core/backup/retention.js';
 import { scheduleIntervalMs, nextScheduledTime, validateCronExpression } from '../../backup/cron-schedule.js';
-import { buildCondition, oldestFirst, type Condition } from '../api/api-objects.js';
+import { buildCondition, compareByCreationTime, type Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   isBackupFinished,
@@ -28,11 +28,11 @@ const maxFailedBackups = 5;
 /** Returns the oldest backup that has not been started, or null if there is none. */
 export function nextPendingBackup(backups: readonly KvorumBackup[]): KvorumBackup | null {
   const waiting = backups.filter(({ status }) => (status.phase ?? 'Pending') === 'Pending');
-  return waiting.sort(oldestFirst)[0] ?? null;
+  return waiting.sort(compareByCreationTime)[0] ?? null;
 }
 
 /** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
-export function nextDueTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
+export function earliestDueBackupTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
   const { cron, timeZone, suspended, createdAtMs, status } = schedule;
   const recordedMs = Date.parse(status.lastScheduleTime ?? '');
   // Ignore a future `lastScheduleTime`: it came from a clock that was ahead, and would block backups until then.
@@ -70,7 +70,7 @@ export function retentionPolicy(
   const pinned = backups.filter(({ schedule, keepUntilMs }) =>
     keepUntilMs === 0 ? !policies.has(schedule) : keepUntilMs > wallMs,
   );
-  const groups: BackupGroup[] = [{ ids: idsOf(pinned), keep: null }];
+  const groups: BackupRetentionGroup[] = [{ ids: idsOf(pinned), keep: null }];
   for (const [name, retention] of policies)
     groups.push({ ids: idsOf(backups.filter(({ schedule }) => schedule === name)), keep: retention });
   return { ...mergeRetentionPolicies([...policies.values()]), groups };

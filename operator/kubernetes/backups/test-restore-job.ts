@@ -4,12 +4,12 @@
 import type { V1Job } from '@kubernetes/client-node';
 import { z } from 'zod';
 import { formatTarget, type TargetSpec } from '../../../core/backup/target-spec.js';
-import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
+import { addDeprecatedEnvAliases } from '../../../platform/configuration/deprecated-settings.js';
 import type { Json, Pod } from '../api/api-objects.js';
 import {
   backupCredentialMounts,
   decryptionKeyMounts,
-  noMounts,
+  emptyPodMounts,
   toEnvVars,
 } from '../objects/backup-volume.js';
 import { clusterIdOf, parseQuantity, type KvorumCluster } from '../objects/cluster-spec.js';
@@ -63,11 +63,11 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
     backupCredentialMounts(spec.backup.secret),
     decryptionKeyMounts(decryptionSecret),
     // The server that exposes a backup PVC requires the cluster key.
-    'claim' in target ? clusterKeyMounts(cluster.name) : noMounts,
+    'claim' in target ? clusterKeyMounts(cluster.name) : emptyPodMounts,
   ];
   const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
   // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
-  const variables = withDeprecatedVariables({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
+  const variables = addDeprecatedEnvAliases({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
   for (const part of parts) Object.assign(variables, part.variables);
   // Without --backup, the Job selects the point that a real restore would, including the log archive.
   const sourceArgs = ['--from', formatTarget(target)];

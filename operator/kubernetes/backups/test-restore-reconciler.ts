@@ -5,8 +5,8 @@
  */
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
-import { itemsOf, type ApiList, type Condition } from '../api/api-objects.js';
-import { describeApiFailure, isRefused, type ApiContext, type LogFunction } from '../api/api-transport.js';
+import { apiListItems, type ApiList, type Condition } from '../api/api-objects.js';
+import { describeApiFailure, hasErrorStatus, type ApiContext, type LogFunction } from '../api/api-transport.js';
 import { collectionPath, objectPath, type Resource } from '../api/resource-paths.js';
 import { patchStatus, getObject, saveObject } from '../object-requests.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
@@ -94,7 +94,7 @@ export class TestRestoreReconciler {
   private async getJob(schedule: KvorumBackupSchedule): Promise<Job | null | 'unknown'> {
     const response = await getObject(this.options, 'jobs', jobName(schedule));
     if (response.type === 'done') return response.body as Job;
-    return isRefused(response, 404) ? null : 'unknown';
+    return hasErrorStatus(response, 404) ? null : 'unknown';
   }
 
   private async startJob(schedule: KvorumBackupSchedule, backups: readonly KvorumBackup[]): Promise<void> {
@@ -121,7 +121,7 @@ export class TestRestoreReconciler {
     const query = { labelSelector: `job-name=${name}` };
     const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
     if (found.type !== 'done') return;
-    const report = findTestRestoreReport(itemsOf(found.body as ApiList)) ?? missingReport;
+    const report = findTestRestoreReport(apiListItems(found.body as ApiList)) ?? missingReport;
     const id = report.backup === '' ? job.metadata?.annotations?.[testedBackupAnnotation] : report.backup;
     const backup = backups.find(({ status }) => id !== undefined && status.id === id);
     const isSuccess = report.reason === '';
@@ -164,7 +164,7 @@ export class TestRestoreReconciler {
   private async patch(resource: Resource, name: string, status: object): Promise<boolean> {
     const response = await patchStatus(this.options, resource, name, { status });
     // If the object was deleted, there is no status to update.
-    return response.type === 'done' || isRefused(response, 404);
+    return response.type === 'done' || hasErrorStatus(response, 404);
   }
 }
 

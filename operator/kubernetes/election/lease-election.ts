@@ -14,7 +14,7 @@ import type { Lease, OwnerReference } from '../api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
-  isRefused,
+  hasErrorStatus,
   type ApiResponse,
   type ApiContext,
 } from '../api/api-transport.js';
@@ -186,7 +186,7 @@ export class LeaseElection {
     if (response.type === 'done') {
       this.held = response.body as Lease;
       this.renewedAt = sentAt;
-    } else if (isRefused(response, 404, 409)) {
+    } else if (hasErrorStatus(response, 404, 409)) {
       await this.reread(describeApiFailure(response));
     }
   }

@@ -4,8 +4,8 @@
  */
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { nameOf, type Json, type StatefulSet } from '../api/api-objects.js';
-import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
-import { desiredObject, type DesiredObject } from './desired-objects.js';
+import { metadataOwnedByCluster, type KvorumCluster } from './cluster-spec.js';
+import { buildDesiredObject, type DesiredObject } from './desired-objects.js';
 import { commonLabels, backupPvcServerPort as port } from './object-names.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
 import { containerSecurityContext, podSecurityContext } from './desired-pod.js';
@@ -47,13 +47,13 @@ export function requiredPvcServers(wanted: ReadonlyMap<string, string>, found: r
 export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPvcServer): DesiredObject[] {
   const { name, replicas } = served;
   const labels = { ...commonLabels(cluster.name, 'backups'), 'kvorum.dev/volume': name };
-  const metadata = ownedMetadata(cluster, name, labels);
+  const metadata = metadataOwnedByCluster(cluster, name, labels);
   const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP' }];
   const template = { metadata: { labels }, spec: serverPod(cluster, served) };
   const spec = { replicas, serviceName: name, selector: { matchLabels: labels }, template };
   return [
-    desiredObject('services', metadata, { selector: labels, ports }),
-    desiredObject('statefulsets', metadata, spec),
+    buildDesiredObject('services', metadata, { selector: labels, ports }),
+    buildDesiredObject('statefulsets', metadata, spec),
   ];
 }
 

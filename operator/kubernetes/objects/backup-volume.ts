@@ -16,7 +16,7 @@ export interface PodMounts {
   variables: Record<string, string>;
 }
 
-export const noMounts: PodMounts = { volumes: [], mounts: [], variables: {} };
+export const emptyPodMounts: PodMounts = { volumes: [], mounts: [], variables: {} };
 
 /** Returns a volume named `name` for a Secret, and its read-only mount at `mountPath`. */
 export function secretMounts(name: string, mountPath: string, secret: Json<V1SecretVolumeSource>) {
@@ -34,7 +34,7 @@ export function toEnvVars(variables: Record<string, string>): Json<V1EnvVar>[] {
  *
  * @param host - The name of the Service through which workers access the PVC.
  */
-export function toTargetSpec(
+export function toBackupTargetSpec(
   { s3, persistentVolumeClaim: claim }: BackupLocation,
   host: string,
   recipients: readonly string[] = [],
@@ -50,7 +50,7 @@ export function toTargetSpec(
 
 /** Mounts the Secret with the backup credentials. If `secret` is '', the pod's own identity is used. */
 export function backupCredentialMounts(secret: string): PodMounts {
-  if (secret === '') return noMounts;
+  if (secret === '') return emptyPodMounts;
   const directory = '/etc/kvorum/backup';
   // Optional, so that workers start without the Secret. Backups then report the missing credentials.
   const mounts = secretMounts('backup-credentials', directory, { secretName: secret, optional: true });
@@ -64,7 +64,7 @@ export function backupCredentialMounts(secret: string): PodMounts {
  * @param optional - Whether the Secret may be created or deleted while the pod runs.
  */
 export function decryptionKeyMounts(secret: string, optional = false): PodMounts {
-  if (secret === '') return noMounts;
+  if (secret === '') return emptyPodMounts;
   const directory = '/etc/kvorum/backup-identity';
   // Readable only by the pod's group, to which the process belongs.
   const source = { secretName: secret, defaultMode: 0o440, ...(optional ? { optional } : {}) };

@@ -1,13 +1,13 @@
 /** The host names of a cluster's serving certificate, and the cert-manager Certificate that requests it. */
 import { isIP } from 'node:net';
-import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
-import { objectNames } from './object-names.js';
+import { metadataOwnedByCluster, type KvorumCluster } from './cluster-spec.js';
+import { clusterObjectNames } from './object-names.js';
 
 /**
  * Returns the certificate's host names. The first is its primary name; `localhost` is for port forwarding.
  */
 export function certificateHosts({ name, namespace, spec }: KvorumCluster): string[] {
-  const { workers } = objectNames(name);
+  const { workers } = clusterObjectNames(name);
   const endings = [namespace, `${namespace}.svc`, `${namespace}.svc.cluster.local`];
   return [
     ...endings.map((ending) => `${name}.${ending}`),
@@ -21,12 +21,12 @@ export function certificateHosts({ name, namespace, spec }: KvorumCluster): stri
 /** Returns the cert-manager Certificate object. cert-manager renews the certificate automatically. */
 export function certificateRequest(cluster: KvorumCluster): object {
   const { name, spec } = cluster;
-  const { tls } = objectNames(name);
+  const { tls } = clusterObjectNames(name);
   const hosts = certificateHosts(cluster);
   return {
     apiVersion: 'cert-manager.io/v1',
     kind: 'Certificate',
-    metadata: ownedMetadata(cluster, tls),
+    metadata: metadataOwnedByCluster(cluster, tls),
     spec: {
       secretName: tls,
       issuerRef: spec.issuer,

@@ -1,6 +1,6 @@
 /** Mounts the cluster key Secret into pods. */
 import type { PodSpec } from '../api/api-objects.js';
-import { clusterKeySecretField, objectNames } from './object-names.js';
+import { clusterKeySecretField, clusterObjectNames } from './object-names.js';
 import { secretMounts, type PodMounts } from './backup-volume.js';
 
 const keyFileVariable = 'KVORUM_CLUSTER_KEY_FILE';
@@ -9,7 +9,7 @@ const mountPath = '/etc/kvorum/cluster-key';
 /** Returns the volume, mount and environment variable that give a container the key of `cluster`. */
 export function clusterKeyMounts(cluster: string): PodMounts {
   // Only the pod's group may read the key.
-  const secret = { secretName: objectNames(cluster).clusterKey, defaultMode: 0o440 };
+  const secret = { secretName: clusterObjectNames(cluster).clusterKey, defaultMode: 0o440 };
   const variables = { [keyFileVariable]: `${mountPath}/${clusterKeySecretField}` };
   return { ...secretMounts('cluster-key', mountPath, secret), variables };
 }

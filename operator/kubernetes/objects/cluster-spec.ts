@@ -23,10 +23,10 @@ import {
   type ClusterSpecFields,
   type ClusterStatusFields,
 } from '../schemas/cluster.js';
-import { parseFields, type ParsedFields } from '../schemas/parse-fields.js';
+import { parseValidFields, type ParsedFields } from '../schemas/parse-fields.js';
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
-import { toTargetSpec } from './backup-volume.js';
-import { objectNames, commonLabels } from './object-names.js';
+import { toBackupTargetSpec } from './backup-volume.js';
+import { clusterObjectNames, commonLabels } from './object-names.js';
 import { toRestoreSource } from './restore-source.js';
 import { kvorumApiVersion } from '../api/resource-paths.js';
 
@@ -66,7 +66,7 @@ export function parseKvorumCluster(
   { deploymentId = '' } = {},
 ): KvorumCluster {
   const { spec: given, status } = withCurrentFieldNames('kvorumclusters', object);
-  const parsed = parseFields(clusterSpec, given);
+  const parsed = parseValidFields(clusterSpec, given);
   const spec = resolveSpec(parsed, defaultImage, nameOf(object));
   return {
     namespace: object.metadata?.namespace ?? '',
@@ -78,7 +78,7 @@ export function parseKvorumCluster(
     spec,
     problems: [...parsed.problems, ...validateSpec(spec)],
     hasInvalidClients: parsed.isInvalid('clients'),
-    status: parseFields(clusterStatus, status).fields,
+    status: parseValidFields(clusterStatus, status).fields,
   };
 }
 
@@ -152,7 +152,7 @@ function resolveBackup({ fields, isInvalid }: ParsedFields<ClusterSpecFields>, n
   const isUsable = !isInvalid('backup.target') && !isInvalid('backup.encryption');
   const { logArchiveIntervalMs, logArchiveRetentionMs } = backupSettings;
   return {
-    target: isUsable ? toTargetSpec(target, objectNames(name).backups, encryption?.recipients) : null,
+    target: isUsable ? toBackupTargetSpec(target, clusterObjectNames(name).backups, encryption?.recipients) : null,
     /** The Secret with the credentials; '' to use the pods' cloud identity. */
     secret: credentials?.secretName ?? '',
     log: {
@@ -189,7 +189,7 @@ function validateSpec(spec: ClusterSpec): string[] {
  *
  * @param ring - The current ring configuration, or null if it is unknown.
  */
-export function validateAgainstRing(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
+export function validateWorkerCount(cluster: KvorumCluster, ring: RingRecord | null): KvorumCluster {
   const { workers, replicationFactor: chosen } = cluster.spec;
   const replicas = replicationFactorOf(cluster.spec, ring);
   if (chosen !== null || workers >= replicas) return cluster;
@@ -219,7 +219,7 @@ export function ownerReference({ name, uid }: Pick<KvorumCluster, 'name' | 'uid'
 }
 
 /** Returns the metadata of an object that is garbage-collected with `cluster`. */
-export function ownedMetadata(
+export function metadataOwnedByCluster(
   cluster: KvorumCluster,
   name: string,
   labels = commonLabels(cluster.name, 'operator'),

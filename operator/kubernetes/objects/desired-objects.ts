@@ -1,10 +1,10 @@
 /** Pure functions that build a cluster's desired Services, PodDisruptionBudget and StatefulSet. */
 import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernetes/client-node';
 import type { ApiObject, Json, Metadata } from '../api/api-objects.js';
-import { ownedMetadata, type KvorumCluster } from './cluster-spec.js';
+import { metadataOwnedByCluster, type KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
 import type { RestoreSource } from './restore-source.js';
-import { dataVolume, commonLabels, objectNames, opsPort, workerSelector } from './object-names.js';
+import { dataVolumeName, commonLabels, clusterObjectNames, opsPort, workerSelector } from './object-names.js';
 import type { Resource } from '../api/resource-paths.js';
 import { veleroExcludeLabels } from './velero.js';
 
@@ -20,7 +20,7 @@ const objectTypes = {
   poddisruptionbudgets: { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
 };
 
-export function desiredObject(
+export function buildDesiredObject(
   resource: keyof typeof objectTypes,
   metadata: Metadata,
   spec: DesiredObject['body']['spec'],
@@ -30,7 +30,7 @@ export function desiredObject(
 }
 
 function workerMetadata(cluster: KvorumCluster, name: string, labels: Record<string, string> = {}): Metadata {
-  return ownedMetadata(cluster, name, { ...commonLabels(cluster.name, 'worker'), ...labels });
+  return metadataOwnedByCluster(cluster, name, { ...commonLabels(cluster.name, 'worker'), ...labels });
 }
 
 const httpPort = { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' };
@@ -42,9 +42,9 @@ const httpsPort = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP
 
 /** Returns the workers' headless Service and the Service for clients. */
 export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
-  const names = objectNames(cluster.name);
+  const names = clusterObjectNames(cluster.name);
   const selector = workerSelector(cluster.name);
-  const headless = desiredObject('services', workerMetadata(cluster, names.workers), {
+  const headless = buildDesiredObject('services', workerMetadata(cluster, names.workers), {
     clusterIP: 'None',
     // Workers must resolve each other before any of them is ready.
     publishNotReadyAddresses: true,
@@ -57,7 +57,7 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
   });
   const ports = cluster.spec.tls === 'none' ? [httpPort] : [httpPort, httpsPort];
   const spec = { type: 'ClusterIP', selector, ports };
-  return [headless, desiredObject('services', workerMetadata(cluster, names.service), spec)];
+  return [headless, buildDesiredObject('services', workerMetadata(cluster, names.service), spec)];
 }
 
 /**
@@ -67,8 +67,8 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
  *   readiness, so it would otherwise allow an unsafe eviction.
  */
 export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
-  const { workers: name } = objectNames(cluster.name);
-  return desiredObject('poddisruptionbudgets', workerMetadata(cluster, name), {
+  const { workers: name } = clusterObjectNames(cluster.name);
+  return buildDesiredObject('poddisruptionbudgets', workerMetadata(cluster, name), {
     maxUnavailable,
     selector: { matchLabels: workerSelector(cluster.name) },
     // An unready pod provides no redundancy, so it may always be evicted.
@@ -97,9 +97,9 @@ export interface StatefulSetInput {
 }
 
 export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInput): DesiredObject {
-  const names = objectNames(cluster.name);
+  const names = clusterObjectNames(cluster.name);
   const claimLabels = input.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
-  return desiredObject('statefulsets', workerMetadata(cluster, names.workers, veleroExcludeLabels), {
+  return buildDesiredObject('statefulsets', workerMetadata(cluster, names.workers, veleroExcludeLabels), {
     replicas: input.replicas,
     serviceName: names.workers,
     podManagementPolicy: 'Parallel',
@@ -113,7 +113,7 @@ export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInp
       {
         apiVersion: 'v1',
         kind: 'PersistentVolumeClaim',
-        metadata: { name: dataVolume, labels: claimLabels },
+        metadata: { name: dataVolumeName, labels: claimLabels },
         spec: volumeClaimSpec(input.volumeSize, input.volumeClass),
       },
     ],

@@ -3,7 +3,7 @@
  * workers.
  */
 import type { V1Container, V1EnvVar, V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
-import { withDeprecatedVariables } from '../../../platform/configuration/deprecated-settings.js';
+import { addDeprecatedEnvAliases } from '../../../platform/configuration/deprecated-settings.js';
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
 import {
@@ -16,9 +16,9 @@ import {
 import { clusterIdOf, type ClusterSpec, type KvorumCluster } from './cluster-spec.js';
 import {
   clientPort,
-  dataVolume,
+  dataVolumeName,
   commonLabels,
-  objectNames,
+  clusterObjectNames,
   opsPort,
   peerPort,
   secureDefaultsAnnotations,
@@ -102,7 +102,7 @@ function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreS
   const secret = restore?.identitySecret ?? '';
   if (secret !== '') return decryptionKeyMounts(secret);
   const isEncrypted = (spec.backup.target?.recipients ?? []).length > 0;
-  return decryptionKeyMounts(isEncrypted ? objectNames(name).backupIdentity : '', true);
+  return decryptionKeyMounts(isEncrypted ? clusterObjectNames(name).backupIdentity : '', true);
 }
 
 /**
@@ -164,7 +164,7 @@ function container(
     readinessProbe: probe('/readyz', 1, 2, 2),
     resources: spec.resources,
     securityContext: containerSecurityContext,
-    volumeMounts: [{ name: dataVolume, mountPath: dataDir }, { name: 'tmp', mountPath: '/tmp' }, ...mounts],
+    volumeMounts: [{ name: dataVolumeName, mountPath: dataDir }, { name: 'tmp', mountPath: '/tmp' }, ...mounts],
   };
 }
 
@@ -197,7 +197,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
   };
   return [
     { name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
-    ...toEnvVars(withDeprecatedVariables(values)),
+    ...toEnvVars(addDeprecatedEnvAliases(values)),
   ];
 }
 
@@ -205,7 +205,7 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
 function clientPortMounts(cluster: KvorumCluster): PodMounts {
   const directory = '/etc/kvorum/tls';
   // The Secret may be created later or never. Workers poll for its files.
-  const secret = { secretName: objectNames(cluster.name).tls, optional: true, defaultMode: 0o440 };
+  const secret = { secretName: clusterObjectNames(cluster.name).tls, optional: true, defaultMode: 0o440 };
   return {
     ...secretMounts('tls', directory, secret),
     variables: {

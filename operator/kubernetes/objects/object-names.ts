@@ -1,6 +1,6 @@
 /** Names, labels and ports of a cluster's Kubernetes objects. */
 
-export type ObjectNames = ReturnType<typeof objectNames>;
+export type ObjectNames = ReturnType<typeof clusterObjectNames>;
 
 /**
  * Annotations that keep authentication and TLS enabled after a rollback to release 0.2.0. The operator of
@@ -14,7 +14,7 @@ export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } a
  */
 export const maxWorkerCount = 1_000;
 /** Name of the workers' data volume and of its claim template. */
-export const dataVolume = 'data';
+export const dataVolumeName = 'data';
 /** The field of the cluster key Secret that contains the keys. */
 export const clusterKeySecretField = 'keys';
 export const peerPort = 7_400;
@@ -25,7 +25,7 @@ export const opsPort = 8_082;
 export const backupPvcServerPort = 7_410;
 
 /** Returns the names of the Kubernetes objects that belong to the KvorumCluster `cluster`. */
-export function objectNames(cluster: string) {
+export function clusterObjectNames(cluster: string) {
   return {
     /** The workers' StatefulSet, headless Service and PodDisruptionBudget. Pods are `<workers>-<ordinal>`. */
     workers: `${cluster}-worker`,
@@ -58,7 +58,7 @@ export function workerName(names: ObjectNames, ordinal: number): string {
 }
 
 /** Returns the ordinal in a worker pod's name, or null if the pod is not a worker of this cluster. */
-export function ordinalOf(names: ObjectNames, pod: string): number | null {
+export function parsePodOrdinal(names: ObjectNames, pod: string): number | null {
   if (!pod.startsWith(`${names.workers}-`)) return null;
   const text = pod.slice(names.workers.length + 1);
   return /^(0|[1-9]\d*)$/.test(text) && Number(text) < maxWorkerCount ? Number(text) : null;
@@ -66,7 +66,7 @@ export function ordinalOf(names: ObjectNames, pod: string): number | null {
 
 /** Returns the name of a worker's PVC. */
 export function workerPvcName(names: ObjectNames, ordinal: number): string {
-  return `${dataVolume}-${workerName(names, ordinal)}`;
+  return `${dataVolumeName}-${workerName(names, ordinal)}`;
 }
 
 /** Returns the worker labels that selectors use. They must never change. */

@@ -20,7 +20,7 @@ import {
   type VolumeClaim,
 } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { objectNames, ordinalOf, workerName, maxWorkerCount, type ObjectNames } from './object-names.js';
+import { clusterObjectNames, parsePodOrdinal, workerName, maxWorkerCount, type ObjectNames } from './object-names.js';
 
 export interface ObservedController {
   status: ClusterStatus;
@@ -65,15 +65,15 @@ export interface ObservedState {
 }
 
 /** Identifies the pod selected for a restart. It is stored in an annotation so that all operators see it. */
-export interface RestartTarget {
+export interface PodRestartTarget {
   pod: string;
   uid: string;
 }
 
-/** Annotation on the StatefulSet that stores the `RestartTarget` as `<pod>/<uid>`. */
+/** Annotation on the StatefulSet that stores the `PodRestartTarget` as `<pod>/<uid>`. */
 export const restartAnnotation = 'kvorum.dev/restarting';
 
-export function parseRestartAnnotation(statefulSet: StatefulSet | null): RestartTarget | null {
+export function parseRestartAnnotation(statefulSet: StatefulSet | null): PodRestartTarget | null {
   const [pod, uid] = statefulSet?.metadata?.annotations?.[restartAnnotation]?.split('/') ?? [];
   return pod === undefined || uid === undefined || uid === '' ? null : { pod, uid };
 }
@@ -125,7 +125,7 @@ export interface ObservedCluster {
 /** Combines the observed pods, StatefulSet and controller state into one entry per worker. */
 export function observeCluster(observation: ObservedState): ObservedCluster {
   const { cluster, statefulSet, pods, controller } = observation;
-  const names = objectNames(cluster.name);
+  const names = clusterObjectNames(cluster.name);
   const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, maxWorkerCount);
   const holders = replicaHostOrdinals(names, controller?.ring ?? null);
   const status = statefulSet?.status;
@@ -183,6 +183,6 @@ export function replicaHostOrdinals(names: ObjectNames, ring: RingRecord | null)
     if (primary.id !== '') ids.add(primary.id);
     for (const { id } of [...voters, ...learners]) ids.add(id);
   }
-  const ordinals = [...ids].map((id) => ordinalOf(names, id));
+  const ordinals = [...ids].map((id) => parsePodOrdinal(names, id));
   return new Set(ordinals.filter((ordinal) => ordinal !== null));
 }

@@ -7,8 +7,8 @@ import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
-import { toTargetSpec } from './backup-volume.js';
-import { objectNames } from './object-names.js';
+import { toBackupTargetSpec } from './backup-volume.js';
+import { clusterObjectNames } from './object-names.js';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
 
 export interface RestoreSource {
@@ -31,7 +31,7 @@ export function toRestoreSource(spec: ClusterSpecFields, cluster: string): Resto
   const claimName = source.persistentVolumeClaim?.claimName ?? '';
   // If backups are written to the same PVC, one pod serves both.
   const isShared = backup?.target?.persistentVolumeClaim?.claimName === claimName;
-  const target = toTargetSpec(source, objectNames(cluster)[isShared ? 'backups' : 'restored']);
+  const target = toBackupTargetSpec(source, clusterObjectNames(cluster)[isShared ? 'backups' : 'restored']);
   if (target === null) return null;
   const time = targetTime === undefined ? {} : { at: Date.parse(targetTime) };
   return {

@@ -15,23 +15,23 @@
 import { uidOf, type ApiObject } from '../api/api-objects.js';
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
-import { asObject, limitDepth, type Fields } from './untrusted-fields.js';
+import { asObject, truncateNesting, type UntrustedObject } from './untrusted-fields.js';
 
-export interface SavedClusterSpec {
+export interface LastCompleteSpec {
   /** The UID of the KvorumCluster that `spec` was read from. */
   uid: string;
   generation: number;
   /** The operator's CRD schema revision at the time when the spec was saved. */
   revision: number;
-  spec: Fields;
+  spec: UntrustedObject;
   /**
    * Spec values that an outdated CRD removed, by path, such as `backup.target`. They stay in effect until the
    * spec sets them again.
    */
-  retained: Fields;
+  retained: UntrustedObject;
 }
 
-export const emptySavedSpec: SavedClusterSpec = {
+export const emptyLastCompleteSpec: LastCompleteSpec = {
   uid: '',
   generation: 0,
   revision: 0,
@@ -60,7 +60,7 @@ const neverRetained = new Set([
  *   may have been removed too.
  * - `pruned` is true while removed spec fields are being filled in from `record`, the saved copy of the spec.
  */
-export function schemaMarker(revision: number, record: SavedClusterSpec) {
+export function buildSchemaStatusField(revision: number, record: LastCompleteSpec) {
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
 }
 
@@ -68,7 +68,7 @@ export function hasSchemaMarker(object: ApiObject, revision: number): boolean {
   return asObject(statusOf(object).schema)[`revision${revision}`] === true;
 }
 
-function statusOf(object: ApiObject): Fields {
+function statusOf(object: ApiObject): UntrustedObject {
   return asObject(asObject(object).status);
 }
 
@@ -76,7 +76,7 @@ function statusOf(object: ApiObject): Fields {
  * Returns the spec fields that an outdated CRD may have removed from `object`. The result maps each field's
  * path to its value in the saved spec `record`.
  */
-function possiblyPruned(record: SavedClusterSpec, object: ApiObject, revision: number): Fields {
+function possiblyPruned(record: LastCompleteSpec, object: ApiObject, revision: number): UntrustedObject {
   const { schema, observedGeneration } = statusOf(object);
   if (hasSchemaMarker(object, revision) || hasSchemaMarker(object, record.revision))
     return asObject(schema).pruned === true ? record.retained : {};
@@ -90,13 +90,13 @@ function possiblyPruned(record: SavedClusterSpec, object: ApiObject, revision: n
  *
  * @param revision - The CRD schema revision of this operator.
  */
-export function updateSavedSpec(
-  saved: SavedClusterSpec,
+export function updateLastCompleteSpec(
+  saved: LastCompleteSpec,
   object: ApiObject,
   revision: number,
-): SavedClusterSpec {
+): LastCompleteSpec {
   const spec = specOf(object);
-  const record = saved.uid === uidOf(object) ? saved : emptySavedSpec;
+  const record = saved.uid === uidOf(object) ? saved : emptyLastCompleteSpec;
   const retained = Object.fromEntries(
     Object.entries(possiblyPruned(record, object, revision)).filter(([path]) => isMissing(spec, path)),
   );
@@ -109,9 +109,9 @@ export function updateSavedSpec(
  * Returns the spec of the KvorumCluster `object`, with any fields that an outdated CRD removed filled in from
  * the saved spec.
  *
- * @param record - The saved spec, as returned by {@link updateSavedSpec} for this `object`.
+ * @param record - The saved spec, as returned by {@link updateLastCompleteSpec} for this `object`.
  */
-export function effectiveSpec(record: SavedClusterSpec, object: ApiObject): Fields {
+export function effectiveSpec(record: LastCompleteSpec, object: ApiObject): UntrustedObject {
   // Prefer the recorded copy of an unchanged spec: an older CRD also adds its own defaults.
   const isUnchanged = record.uid === uidOf(object) && record.generation === object.metadata?.generation;
   const spec = { ...(isUnchanged ? record.spec : specOf(object)) };
@@ -126,7 +126,7 @@ export function effectiveSpec(record: SavedClusterSpec, object: ApiObject): Fiel
  * Returns the spec of a KvorumCluster with deprecated field names replaced by current ones. Otherwise, a
  * user's switch between the two names would look as if an outdated CRD had removed the field.
  */
-function specOf(object: ApiObject): Fields {
+function specOf(object: ApiObject): UntrustedObject {
   return withCurrentFieldNames('kvorumclusters', object).spec;
 }
 
@@ -134,7 +134,7 @@ function specOf(object: ApiObject): Fields {
  * Returns the fields that the saved spec `complete` has and `spec` lacks, by path. Only the top two levels
  * are compared, because deeper fields can be mutually exclusive, such as `s3` and `persistentVolumeClaim`.
  */
-function missingFields(complete: Fields, spec: Fields): Fields {
+function missingFields(complete: UntrustedObject, spec: UntrustedObject): UntrustedObject {
   const candidates = Object.entries(complete).flatMap(([name, value]) => {
     const members = Object.entries(asObject(value)).map(([key, inner]) => [`${name}.${key}`, inner] as const);
     return [[name, value] as const, ...members];
@@ -147,7 +147,7 @@ function missingFields(complete: Fields, spec: Fields): Fields {
  * Returns whether `spec` lacks the field at `path` although it has that field's parent object. Always false
  * for the fields in `neverRetained`.
  */
-function isMissing(spec: Fields, path: string): boolean {
+function isMissing(spec: UntrustedObject, path: string): boolean {
   if (neverRetained.has(path) || !/^[a-zA-Z]\w*(\.\w+)?$/.test(path)) return false;
   const [name = '', member] = path.split('.');
   const parent = member === undefined ? spec : spec[name];
@@ -157,17 +157,17 @@ function isMissing(spec: Fields, path: string): boolean {
   return value === undefined || (path === 'backup.target' && Object.keys(asObject(value)).length === 0);
 }
 
-/** Parses the saved copy of a spec. Returns an empty `SavedClusterSpec` if the text is malformed. */
-export function parseSavedSpec(text: string): SavedClusterSpec {
-  let fields: Fields;
+/** Parses the saved copy of a spec. Returns an empty `LastCompleteSpec` if the text is malformed. */
+export function parseLastCompleteSpec(text: string): LastCompleteSpec {
+  let fields: UntrustedObject;
   try {
-    fields = asObject(limitDepth(JSON.parse(text), 34));
+    fields = asObject(truncateNesting(JSON.parse(text), 34));
   } catch {
-    return emptySavedSpec;
+    return emptyLastCompleteSpec;
   }
   const { uid, generation, revision, spec, retained } = fields;
   if (typeof uid !== 'string' || typeof generation !== 'number' || typeof revision !== 'number')
-    return emptySavedSpec;
-  if (!isJsonObject(spec) || !isJsonObject(retained)) return emptySavedSpec;
+    return emptyLastCompleteSpec;
+  if (!isJsonObject(spec) || !isJsonObject(retained)) return emptyLastCompleteSpec;
   return { uid, generation, revision, spec, retained };
 }

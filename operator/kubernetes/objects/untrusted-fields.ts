@@ -5,10 +5,10 @@
 
 import { isJsonObject } from '../../../platform/access/field-validation.js';
 
-export type Fields = Record<string, unknown>;
+export type UntrustedObject = Record<string, unknown>;
 
 /** Returns `value` if it is a JSON object, and an empty object otherwise. */
-export function asObject(value: unknown): Fields {
+export function asObject(value: unknown): UntrustedObject {
   return isJsonObject(value) ? value : {};
 }
 
@@ -21,9 +21,9 @@ export function asArray(value: unknown): unknown[] {
  * Returns a copy in which values below `depth` levels are replaced by null. Schemaless fields accept nesting
  * that overflows the stack of `JSON.stringify`.
  */
-export function limitDepth(value: unknown, depth = 32): unknown {
+export function truncateNesting(value: unknown, depth = 32): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (depth === 0) return null;
-  if (Array.isArray(value)) return value.map((item) => limitDepth(item, depth - 1));
-  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, limitDepth(item, depth - 1)]));
+  if (Array.isArray(value)) return value.map((item) => truncateNesting(item, depth - 1));
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, truncateNesting(item, depth - 1)]));
 }

@@ -2,7 +2,7 @@
  * Builds the controller's list of expected workers and their addresses. It uses pod IPs instead of DNS names:
  * Kubernetes reports the IP of a recreated pod within a second, while DNS caches keep returning the old one.
  */
-import type { Member, WorkerId } from '../../../core/ring/ring-record.js';
+import type { RingMember, WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
 import type { Pod } from '../api/api-objects.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
@@ -13,7 +13,7 @@ import { replicationFactorOf } from './cluster-spec.js';
 export type DesiredWorkerState = ExpectedWorker['desiredState'];
 
 /** Returns the expected workers with the ordinals from 0 to `count - 1`. */
-export function expectedWorkers(
+export function listExpectedWorkers(
   observation: ObservedState,
   view: ObservedCluster,
   count: number,
@@ -26,7 +26,7 @@ export function expectedWorkers(
     const id = workerName(view.names, ordinal);
     const worker = view.workers[ordinal];
     const pod = worker?.pod ?? null;
-    const known: Member | undefined = members[id];
+    const known: RingMember | undefined = members[id];
     const host =
       pod?.status?.podIP ?? known?.host ?? `${id}.${view.names.workers}.${observation.cluster.namespace}`;
     const zone = zoneOf(pod) ?? known?.zone ?? '';

@@ -4,12 +4,12 @@
  */
 import { desiredPvcServerObjects, requiredPvcServers } from '../objects/backup-pvc-servers.js';
 import type { DesiredObject } from '../objects/desired-objects.js';
-import { objectNames } from '../objects/object-names.js';
+import { clusterObjectNames } from '../objects/object-names.js';
 import type { ObservedState } from '../objects/observed-state.js';
 
 export function planBackupPvcServers({ cluster, controller, pvcServers }: ObservedState): DesiredObject[] {
   const { backup, restore } = cluster.spec;
-  const names = objectNames(cluster.name);
+  const names = clusterObjectNames(cluster.name);
   const wanted = new Map<string, string>();
   if (backup.target !== null && 'claim' in backup.target) wanted.set(names.backups, backup.target.claim.name);
   const isRestored = controller !== null && controller.ring !== null;

@@ -12,7 +12,7 @@ import {
   desiredStatefulSet,
   type DesiredObject,
 } from '../objects/desired-objects.js';
-import { ordinalOf, workerName } from '../objects/object-names.js';
+import { parsePodOrdinal, workerName } from '../objects/object-names.js';
 import {
   reportedPartitionCounts,
   observeCluster,
@@ -25,7 +25,7 @@ import { planScale, type ScalePlan } from './plan-scale.js';
 import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
 import { planNotReadyPods, type PodNotReadyUpdate } from './plan-pod-readiness.js';
 import { planVolumeExpansion, unlabeledPvcs, type VolumeExpansion } from './plan-volume-expansion.js';
-import { expectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
+import { listExpectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
 import { mountsRestoreSecrets, type RestoreSource } from '../objects/restore-source.js';
 
 export interface ClusterPlan {
@@ -72,7 +72,7 @@ export function planCluster(observation: ObservedState): ClusterPlan {
     lostVolumes: frozen ? [] : planLostVolumes(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
     notReadyMarks: planNotReadyPods(observation, view),
-    expected: expectedWorkers(observation, view, count, desiredStates),
+    expected: listExpectedWorkers(observation, view, count, desiredStates),
     supportingObjects: [
       ...(frozen ? [] : [...desiredServices(cluster), ...planBackupPvcServers(observation)]),
       ...planDisruptionBudget(observation, frozen),
@@ -102,7 +102,7 @@ function planDisruptionBudget(observation: ObservedState, frozen: boolean): Desi
  * client requests until it exits, and needs its connections to the other workers to serve them.
  */
 function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
-  return Math.max(0, ...pods.map((pod) => (ordinalOf(names, nameOf(pod)) ?? -1) + 1));
+  return Math.max(0, ...pods.map((pod) => (parsePodOrdinal(names, nameOf(pod)) ?? -1) + 1));
 }
 
 function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredObject {
@@ -114,7 +114,7 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
     volumeSize: template?.spec?.resources?.requests?.storage ?? size,
     volumeClass: statefulSet === null ? className : (template?.spec?.storageClassName ?? ''),
     claimLabels: template?.metadata?.labels,
-    restore: planRestoreAccess(observation),
+    restore: planRestoreSourceAccess(observation),
   });
 }
 
@@ -123,7 +123,7 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
  * They need it only until the ring configuration exists. While the operator does not know whether it exists,
  * the pods keep their current access, because any change to the pod template restarts all of them.
  */
-export function planRestoreAccess({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
+export function planRestoreSourceAccess({ cluster, statefulSet, controller }: ObservedState): RestoreSource | null {
   const { restore } = cluster.spec;
   if (restore === null || (controller !== null && controller.ring !== null)) return null;
   if (statefulSet === null || controller?.isRingAbsent === true) return restore;

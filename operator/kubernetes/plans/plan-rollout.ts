@@ -18,13 +18,13 @@ import {
   parseRestartAnnotation,
   type ObservedCluster,
   type ObservedState,
-  type RestartTarget,
+  type PodRestartTarget,
   type ObservedWorker,
 } from '../objects/observed-state.js';
 
 /** A write that advances a rolling restart: selecting or deselecting the pod to restart, or deleting a pod. */
 export type RolloutStep =
-  | { type: 'select' | 'deselect'; target: RestartTarget }
+  | { type: 'select' | 'deselect'; target: PodRestartTarget }
   | { type: 'deletePod'; id: WorkerId; uid: string; resourceVersion: string; reason: string };
 
 export interface RolloutPlan {
@@ -75,7 +75,7 @@ function membersOf({ workers, currentReplicas }: ObservedCluster): ObservedWorke
   return workers.filter(({ ordinal }) => ordinal < currentReplicas);
 }
 
-function continueRestart(target: RestartTarget, view: ObservedCluster, plan: RolloutPlan): void {
+function continueRestart(target: PodRestartTarget, view: ObservedCluster, plan: RolloutPlan): void {
   const worker = membersOf(view).find(({ id }) => id === target.pod);
   if (worker === undefined) {
     plan.steps.push({ type: 'deselect', target });

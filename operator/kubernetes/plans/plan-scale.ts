@@ -4,7 +4,7 @@
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
-import { dataVolume, ordinalOf, workerName } from '../objects/object-names.js';
+import { dataVolumeName, parsePodOrdinal, workerName } from '../objects/object-names.js';
 import { replicaHostOrdinals, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
 
 export interface ScalePlan {
@@ -43,7 +43,7 @@ export function planScale(observation: ObservedState, view: ObservedCluster): Sc
 function volumeCount({ claims }: ObservedState, { names }: ObservedCluster): number {
   const ordinals = claims.map((claim) => {
     const name = nameOf(claim);
-    return name.startsWith(`${dataVolume}-`) ? ordinalOf(names, name.slice(dataVolume.length + 1)) : null;
+    return name.startsWith(`${dataVolumeName}-`) ? parsePodOrdinal(names, name.slice(dataVolumeName.length + 1)) : null;
   });
   return Math.max(0, ...ordinals.map((ordinal) => (ordinal === null ? 0 : ordinal + 1)));
 }

@@ -7,7 +7,7 @@ import { buildCondition, type Condition } from '../api/api-objects.js';
 import { summarizeStatus, type StatusSummaryInput } from './status-conditions.js';
 import { reportedPartitionCounts } from '../objects/observed-state.js';
 import { formatLabelSelector, workerSelector } from '../objects/object-names.js';
-import { asObject, limitDepth } from '../objects/untrusted-fields.js';
+import { asObject, truncateNesting } from '../objects/untrusted-fields.js';
 import type { ClusterStatusFields } from '../schemas/cluster.js';
 
 /**
@@ -77,7 +77,7 @@ export function plannedStatusFields(status: unknown): unknown {
 }
 
 function canonical(value: unknown): string {
-  return JSON.stringify(limitDepth(value), (_key, inner: unknown) => {
+  return JSON.stringify(truncateNesting(value), (_key, inner: unknown) => {
     if (typeof inner !== 'object' || inner === null || Array.isArray(inner)) return inner;
     return Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1)));
   });

@@ -8,14 +8,14 @@ import {
 } from '../../backup/key-restore-runner.js';
 import {
   buildCondition,
-  requestMetadata,
-  oldestFirst,
+  readRequestMetadata,
+  compareByCreationTime,
   type ApiObject,
   type RequestMetadata,
 } from '../api/api-objects.js';
 import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
-import { parseFields, type StatusUpdate } from '../schemas/parse-fields.js';
+import { parseValidFields, type StatusUpdate } from '../schemas/parse-fields.js';
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { formatTime } from '../../timestamps.js';
 
@@ -37,13 +37,13 @@ const partialSpec = restoreSpec.partial();
 
 export function parseRestore(object: ApiObject): KvorumRestore {
   const { spec, status } = withCurrentFieldNames('kvorumrestores', object);
-  const { fields, problems } = parseFields(partialSpec, spec);
+  const { fields, problems } = parseValidFields(partialSpec, spec);
   const { cluster, sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
 
   // A default in place of an invalid or missing field would restore more or different data than requested.
   const [problem] = [...problems, ...(prefix === undefined ? ['prefix: a value is required'] : [])];
   return {
-    ...requestMetadata(object, cluster),
+    ...readRequestMetadata(object, cluster),
     sourceCluster,
     backup: backupID,
     atMs: targetTime === undefined ? null : Date.parse(targetTime),
@@ -52,7 +52,7 @@ export function parseRestore(object: ApiObject): KvorumRestore {
     isDryRun: dryRun === true,
     isFromVelero: isRestoredByVelero(object),
     problem: problem === undefined ? '' : `spec.${problem}`,
-    status: parseFields(restoreStatus, status).fields,
+    status: parseValidFields(restoreStatus, status).fields,
   };
 }
 
@@ -65,9 +65,9 @@ export function isRestoreFinished({ status }: KvorumRestore): boolean {
  * Returns the oldest unfinished restore, which a previous operator may have started, or null if there is
  * none.
  */
-export function nextRestore(restores: readonly KvorumRestore[]): KvorumRestore | null {
+export function oldestUnfinishedRestore(restores: readonly KvorumRestore[]): KvorumRestore | null {
   const open = restores.filter((restore) => !isRestoreFinished(restore));
-  return open.sort(oldestFirst)[0] ?? null;
+  return open.sort(compareByCreationTime)[0] ?? null;
 }
 
 /** Parses the progress that a previous operator recorded in the status. */

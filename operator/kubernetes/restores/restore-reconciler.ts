@@ -12,7 +12,7 @@ import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   restoreEventMessage,
   isRestoreFinished,
-  nextRestore,
+  oldestUnfinishedRestore,
   parseRestore,
   parseRestoreProgress,
   rejectedRestoreStatus,
@@ -60,7 +60,7 @@ export class RestoreReconciler {
     if (currentId !== null && !own.some(({ uid }) => uid === currentId)) runner.cancel();
     for (const restore of own) if (!isRestoreFinished(restore)) await this.updateProgress(restore, runner);
     // Skip finished restores, so that a failed status write does not block the next one.
-    const next = nextRestore(own.filter(({ uid }) => runner.progress(uid) === null));
+    const next = oldestUnfinishedRestore(own.filter(({ uid }) => runner.progress(uid) === null));
     if (next !== null && runner.currentId === null) await this.startRestore(next, runner);
   }
 

@@ -13,7 +13,7 @@ import {
   type ApiResponse,
   type ApiTransport,
 } from '../api/api-transport.js';
-import { decodeRingContents, encodeRingContents, type DecodedRing } from './ring-encoding.js';
+import { decodeRingConfigMapData, encodeRingConfigMapData, type DecodedRing } from './ring-encoding.js';
 import { getObject, saveObject } from '../object-requests.js';
 
 export interface ConfigMapRingStoreOptions {
@@ -81,7 +81,7 @@ export class ConfigMapRingStore implements RingStore {
   private decode({ data, binaryData }: ConfigMap): DecodedRing {
     const contents = JSON.stringify({ data, binaryData });
     if (this.decoded?.contents !== contents) {
-      this.decoded = { contents, ring: decodeRingContents({ data, binaryData }) };
+      this.decoded = { contents, ring: decodeRingConfigMapData({ data, binaryData }) };
     }
     return this.decoded.ring;
   }
@@ -102,7 +102,7 @@ export class ConfigMapRingStore implements RingStore {
     const { namespace, name, labels, annotations = {}, owner, timeoutMs } = this.options;
     const resourceVersion = expected ?? undefined;
     const metadata = { name, namespace, labels, annotations, ownerReferences: [owner], resourceVersion };
-    const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata, ...encodeRingContents(ring) };
+    const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata, ...encodeRingConfigMapData(ring) };
     return saveObject(this.options, 'configmaps', body, timeoutMs);
   }
 

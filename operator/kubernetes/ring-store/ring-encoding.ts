@@ -12,7 +12,7 @@ import type { ConfigMap } from '../api/api-objects.js';
 const plainKey = 'ring.json';
 const packedKey = 'ring.json.gz';
 /** Maximum size of a ring configuration that is stored uncompressed, in bytes. */
-export const maxUncompressedBytes = 256 * 1024;
+export const maxUncompressedRingBytes = 256 * 1024;
 const maxUnpackedBytes = 64 * 1024 * 1024;
 
 const notesKey = 'notes.json';
@@ -22,12 +22,12 @@ export interface DecodedRing {
   notes: RingMetadata | null;
 }
 
-export type RingContents = Pick<ConfigMap, 'data' | 'binaryData'>;
+export type RingConfigMapData = Pick<ConfigMap, 'data' | 'binaryData'>;
 
-export function encodeRingContents({ record, notes }: DecodedRing): RingContents {
+export function encodeRingConfigMapData({ record, notes }: DecodedRing): RingConfigMapData {
   const json = JSON.stringify(toPersistedRing(record));
   const metadataEntry: Record<string, string> = notes === null ? {} : { [notesKey]: JSON.stringify(notes) };
-  if (Buffer.byteLength(json) <= maxUncompressedBytes)
+  if (Buffer.byteLength(json) <= maxUncompressedRingBytes)
     return { data: { [plainKey]: json, ...metadataEntry } };
   return { data: metadataEntry, binaryData: { [packedKey]: gzipSync(json).toString('base64') } };
 }
@@ -36,7 +36,7 @@ export function encodeRingContents({ record, notes }: DecodedRing): RingContents
  * Decodes the ring configuration and its metadata from the contents of a ConfigMap. Throws a descriptive
  * error if the configuration is invalid.
  */
-export function decodeRingContents(contents: RingContents): DecodedRing {
+export function decodeRingConfigMapData(contents: RingConfigMapData): DecodedRing {
   const plain = contents.data?.[plainKey];
   const packed = contents.binaryData?.[packedKey];
   if ((plain === undefined) === (packed === undefined)) {

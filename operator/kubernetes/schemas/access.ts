@@ -3,11 +3,11 @@
  * it too.
  */
 import { z } from 'zod';
-import { conditions, observedGeneration } from './fields.js';
+import { conditions, observedGenerationSchema } from './fields.js';
 
 export const accessObjectStatus = z
   .object({
-    observedGeneration,
+    observedGeneration: observedGenerationSchema,
     enforcedBy: z.string().describe('Workers that enforce this object, out of all workers.'),
     conditions,
   })

@@ -1,6 +1,6 @@
 /** Schemas of the KvorumBackup, KvorumBackupSchedule and KvorumRestore resources. */
 import { z } from 'zod';
-import { celRules, clusterName, conditions, count, decryptionKey, timestamp } from './fields.js';
+import { celRules, clusterName, conditions, countFieldSchema, decryptionKeySchema, timestampFieldSchema } from './fields.js';
 
 export const defaultBackupTimeout = '6h';
 
@@ -31,7 +31,7 @@ export const backupSpec = z
   .object({
     cluster: clusterName,
     timeout,
-    retainUntil: timestamp
+    retainUntil: timestampFieldSchema
       .optional()
       .describe(
         'Retention does not delete the backup before this time. If unset, a manual backup is retained while ' +
@@ -78,7 +78,7 @@ export const scheduleSpec = z.object({
         .max(6)
         .regex(/^[1-9][0-9]*(h|d)$/)
         .describe('Interval between test restores, such as 12h or 7d.'),
-      decryptionKey: decryptionKey
+      decryptionKey: decryptionKeySchema
         .optional()
         .describe('The key for encrypted backups. Only the test restore Job mounts it.'),
     })
@@ -101,7 +101,7 @@ export const restoreSpec = z
   .object({
     cluster: clusterName,
     prefix: z.string().max(1_024).describe("Prefix of the keys to restore. '' selects all keys."),
-    targetTime: timestamp
+    targetTime: timestampFieldSchema
       .optional()
       .describe('The point in time to restore. Without targetTime and backupID, the latest backup is used.'),
     backupID: z.string().max(512).optional().describe('ID of a backup, such as 2026-12-18T03-17-02Z.'),
@@ -130,11 +130,11 @@ export const restoreStatus = z
   .object({
     ...operationStatus,
     backup: z.string().describe('ID of the backup that is restored.'),
-    created: count.describe('Keys that did not exist and were created.'),
-    replaced: count.describe('Keys that had a different value and were overwritten.'),
-    unchanged: count.describe('Keys that already had the value in the backup.'),
-    skipped: count.describe('Keys that have a different value and were not overwritten.'),
-    expired: count.describe('Keys that were not restored because their TTL has expired.'),
-    ownerMissing: count.describe('Dependent keys that were not restored because their owner does not exist.'),
+    created: countFieldSchema.describe('Keys that did not exist and were created.'),
+    replaced: countFieldSchema.describe('Keys that had a different value and were overwritten.'),
+    unchanged: countFieldSchema.describe('Keys that already had the value in the backup.'),
+    skipped: countFieldSchema.describe('Keys that have a different value and were not overwritten.'),
+    expired: countFieldSchema.describe('Keys that were not restored because their TTL has expired.'),
+    ownerMissing: countFieldSchema.describe('Dependent keys that were not restored because their owner does not exist.'),
   })
   .partial();

@@ -1,6 +1,6 @@
 /** Schemas of `spec.backup` and `spec.restore` of a KvorumCluster. */
 import { z } from 'zod';
-import { celRules, decryptionKey, objectNameSchema, timestamp } from './fields.js';
+import { celRules, decryptionKeySchema, objectNameSchema, timestampFieldSchema } from './fields.js';
 
 const persistentVolumeClaim = z.object({
   claimName: objectNameSchema.min(1).describe('Name of a PVC in the same namespace. Any access mode works.'),
@@ -69,7 +69,7 @@ const agePublicKey = z
   .regex(/^age1[02-9ac-hj-np-z]{58}$/);
 const credentialsSecret = 'Name of a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.';
 
-export const clusterBackup = z
+export const clusterBackupSchema = z
   .object({
     target,
     credentials: z
@@ -95,7 +95,7 @@ export const clusterBackup = z
   .partial()
   .describe('Backup settings. A KvorumBackup fails unless a target is set.');
 
-export const clusterRestore = z
+export const clusterRestoreSchema = z
   .object({
     source: location.meta({
       description: 'Where the backups are stored.',
@@ -107,7 +107,7 @@ export const clusterRestore = z
     credentials: z
       .object({ secretName: objectNameSchema.describe(credentialsSecret) })
       .describe("Credentials for the source. Defaults to backup.credentials, or the pods' cloud identity."),
-    decryptionKey: decryptionKey.describe(
+    decryptionKey: decryptionKeySchema.describe(
       'The key for encrypted backups. Pods mount it only until the cluster has been restored.',
     ),
     sourceCluster: z
@@ -118,7 +118,7 @@ export const clusterRestore = z
       .string()
       .max(512)
       .describe('ID of the backup, such as 2026-12-18T03-17-02Z. Defaults to the latest complete backup.'),
-    targetTime: timestamp.describe(
+    targetTime: timestampFieldSchema.describe(
       'The point in time to restore, such as 2026-12-18T14:03:00Z. Defaults to the latest recovery point.',
     ),
   })

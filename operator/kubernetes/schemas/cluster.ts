@@ -5,8 +5,8 @@ import { readModes } from '../../../core/replication/primary/read-lease.js';
 import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { maxWorkerCount } from '../objects/object-names.js';
-import { clusterBackup, clusterRestore } from './cluster-backup.js';
-import { celRules, conditions, count, objectNameSchema, observedGeneration } from './fields.js';
+import { clusterBackupSchema, clusterRestoreSchema } from './cluster-backup.js';
+import { celRules, conditions, countFieldSchema, objectNameSchema, observedGenerationSchema } from './fields.js';
 
 export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
 
@@ -245,18 +245,18 @@ export const clusterSpec = z
         'How a primary keeps reads linearizable. lease (default): it serves reads under a read lease. ' +
           'quorum: it confirms each read with a quorum, which is slower but safe if virtual machines are paused.',
       ),
-    backup: clusterBackup.optional(),
-    restore: clusterRestore.optional(),
+    backup: clusterBackupSchema.optional(),
+    restore: clusterRestoreSchema.optional(),
     pod: pod.optional().describe('Additional metadata and scheduling constraints for the worker pods.'),
   })
   .meta({ description: 'The desired state of the cluster.', ...specRules });
 
 export type ClusterSpecFields = z.infer<typeof clusterSpec>;
 
-export const clusterAccessStatus = z
+export const clusterAccessStatusSchema = z
   .object({
     mode: z.string().describe('The authentication mode of the policy.'),
-    version: count.describe('Version of the policy. It increases with every change.'),
+    version: countFieldSchema.describe('Version of the policy. It increases with every change.'),
     hash: z.string().describe('SHA-256 hash of the policy.'),
     enforcedBy: z.string().describe('Workers that enforce this version, out of all workers.'),
     message: z.string().describe('Why issuer keys or KvorumAccess objects cannot be read, if they cannot.'),
@@ -270,7 +270,7 @@ export const clusterStatus = z
     schema: z
       .object({ pruned: z.boolean().optional().describe('Whether pruned spec fields are still missing.') })
       .describe('Markers by which the operator detects that an older CRD has pruned this object.'),
-    observedGeneration,
+    observedGeneration: observedGenerationSchema,
     phase: z.string().describe('The most urgent state of the cluster, such as Running or Repairing.'),
     message: z.string().describe('The operation in progress, and what it is waiting for.'),
     ready: z.string().describe('Ready workers, out of the desired number.'),
@@ -279,18 +279,18 @@ export const clusterStatus = z
     readyWorkers: z.int32().describe('Number of desired workers whose pods are ready.'),
     selector: z.string().describe('Label selector of the worker pods, for the scale subresource.'),
     image: z.string().describe('The desired worker image. Not all workers run it during an upgrade.'),
-    ringVersion: count.describe('Version of the ring configuration, which assigns partitions to workers.'),
+    ringVersion: countFieldSchema.describe('Version of the ring configuration, which assigns partitions to workers.'),
     partitions: z
       .object({
-        total: count.describe('Number of partitions.'),
-        fullyReplicated: count.describe('Partitions whose replicas are all in sync.'),
-        underReplicated: count.describe('Available partitions with fewer in-sync replicas than configured.'),
-        withoutQuorum: count.describe('Partitions that are unavailable.'),
-        moving: count.describe('Partitions that are being reconfigured or are building a new replica.'),
+        total: countFieldSchema.describe('Number of partitions.'),
+        fullyReplicated: countFieldSchema.describe('Partitions whose replicas are all in sync.'),
+        underReplicated: countFieldSchema.describe('Available partitions with fewer in-sync replicas than configured.'),
+        withoutQuorum: countFieldSchema.describe('Partitions that are unavailable.'),
+        moving: countFieldSchema.describe('Partitions that are being reconfigured or are building a new replica.'),
       })
       .partial()
       .describe('Number of partitions in each state.'),
-    access: clusterAccessStatus.describe('The access policy that was last sent to the workers.'),
+    access: clusterAccessStatusSchema.describe('The access policy that was last sent to the workers.'),
     conditions,
   })
   .partial()

@@ -12,19 +12,19 @@ export function celRules(...rules: [rule: string, message: string][]): Record<st
 }
 
 export const objectNameSchema = z.string().max(253);
-export const count = z.int().min(0);
+export const countFieldSchema = z.int().min(0);
 
-export const observedGeneration = count.describe('The metadata.generation that this status reflects.');
+export const observedGenerationSchema = countFieldSchema.describe('The metadata.generation that this status reflects.');
 
 export const clusterName = z.string().max(40).describe('Name of the KvorumCluster in the same namespace.');
 
-export const timestamp = z
+export const timestampFieldSchema = z
   .string()
   .max(40)
   .refine((text) => !Number.isNaN(Date.parse(text)), 'expected a time such as 2026-12-18T14:03:00Z')
   .meta({ format: 'date-time' });
 
-export const decryptionKey = z.object({
+export const decryptionKeySchema = z.object({
   secretName: objectNameSchema.describe('Name of a Secret that contains the age private key, under any key.'),
 });
 
@@ -37,7 +37,7 @@ export const conditions = z
         .meta({ description: 'Whether the condition is met.', enum: ['True', 'False', 'Unknown'] }),
       reason: z.string().describe('The cause of the status, as one CamelCase word.'),
       message: z.string().describe('Human-readable details.'),
-      observedGeneration: observedGeneration.optional(),
+      observedGeneration: observedGenerationSchema.optional(),
       lastTransitionTime: z
         .string()
         .meta({ description: 'When the status last changed.', format: 'date-time' }),

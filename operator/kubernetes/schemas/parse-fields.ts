@@ -4,7 +4,7 @@
  */
 import type { z } from 'zod';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
-import { asObject, limitDepth, type Fields } from '../objects/untrusted-fields.js';
+import { asObject, truncateNesting, type UntrustedObject } from '../objects/untrusted-fields.js';
 
 export interface ParsedFields<T> {
   /** The valid fields. An invalid field is absent or has its default. */
@@ -26,14 +26,14 @@ const removed = Symbol('removed');
  *
  * @param schema - Must have no required fields at its top level.
  */
-export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFields<T> {
-  let input = compact(limitDepth(asObject(value))) as Fields;
+export function parseValidFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFields<T> {
+  let input = compact(truncateNesting(asObject(value))) as UntrustedObject;
   let result = schema.safeParse(input);
   const issues = new Map(result.error?.issues.map(({ path, message }) => [path.join('.'), message]));
   // Removing a required field invalidates its parent, which the next iteration removes.
   while (!result.success) {
     for (const { path } of result.error.issues) remove(input, path);
-    input = compact(input) as Fields;
+    input = compact(input) as UntrustedObject;
     result = schema.safeParse(input);
   }
   const contains = (outer: string, inner: string) => `${inner}.`.startsWith(`${outer}.`);
@@ -49,12 +49,12 @@ export function parseFields<T>(schema: z.ZodType<T>, value: unknown): ParsedFiel
  * given path does not exist, marks its closest existing ancestor instead. Returns false if `parent` does not
  * contain even the first segment of the path.
  */
-function remove(parent: Fields, [step, ...rest]: readonly PropertyKey[]): boolean {
+function remove(parent: UntrustedObject, [step, ...rest]: readonly PropertyKey[]): boolean {
   const name = String(step);
   const child = parent[name];
   if (child === undefined) return false;
   if (child === removed) return true;
-  const isRemovedWithin = rest.length > 0 && typeof child === 'object' && remove(child as Fields, rest);
+  const isRemovedWithin = rest.length > 0 && typeof child === 'object' && remove(child as UntrustedObject, rest);
   if (!isRemovedWithin) parent[name] = removed;
   return true;
 }

@@ -5,7 +5,7 @@
  * accepts both as Helm values. A renamed field must have no default in the CRD, because the API server would
  * add it to existing objects and thereby override the previous name.
  */
-import { asObject, limitDepth, type Fields } from '../objects/untrusted-fields.js';
+import { asObject, truncateNesting, type UntrustedObject } from '../objects/untrusted-fields.js';
 
 interface Rename {
   /** The path of the field, using current names. A parent must be listed before its children. */
@@ -86,13 +86,13 @@ export const renamedFields: Partial<Record<string, Rename[]>> = {
  * Returns the spec and status of an object with all previous names replaced. If both names of a field are
  * set, the current one takes precedence.
  */
-export function withCurrentFieldNames(resource: string, object: unknown): { spec: Fields; status: Fields } {
+export function withCurrentFieldNames(resource: string, object: unknown): { spec: UntrustedObject; status: UntrustedObject } {
   const { spec, status } = asObject(object);
-  const result = { spec: asObject(limitDepth(spec)), status: asObject(limitDepth(status)) };
+  const result = { spec: asObject(truncateNesting(spec)), status: asObject(truncateNesting(status)) };
   for (const { path, previous, values = {} } of renamedFields[resource] ?? []) {
     const names = path.split('.');
     const name = names.pop() ?? '';
-    const parent = names.reduce<Fields>((fields, step) => asObject(fields[step]), result);
+    const parent = names.reduce<UntrustedObject>((fields, step) => asObject(fields[step]), result);
     const value = parent[name] ?? parent[previous];
     Reflect.deleteProperty(parent, previous);
     if (value !== undefined) parent[name] = Object.keys(values).find((key) => values[key] === value) ?? value;
@@ -105,7 +105,7 @@ export function withCurrentFieldNames(resource: string, object: unknown): { spec
  * operator or of the CRD.
  */
 export function withPreviousFieldNames(resource: string, status: object): object {
-  const result: Fields = { ...status };
+  const result: UntrustedObject = { ...status };
   for (const { path, previous } of renamedFields[resource] ?? []) {
     const [part, name = ''] = path.split('.');
     if (part === 'status' && name in result) result[previous] = result[name];

@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import type { AccessGrant } from '../../../platform/access/policy-parser.js';
-import { compileFilePolicy } from '../../../platform/access/compiled-policy.js';
+import { compileAccessFilePolicy } from '../../../platform/access/compiled-policy.js';
 import {
   isInternalAuthorization,
   internalAuthorizationHeader,
@@ -41,7 +41,7 @@ beforeEach(async () => {
     isInternal: (authorization) => isInternalAuthorization(keys, authorization),
     audit,
   });
-  gate.adopt(compileFilePolicy(grants));
+  gate.adopt(compileAccessFilePolicy(grants));
   api = await new RunningApi({}, { authorizer: gate }).start();
 });
 afterEach(() => api.stop());
@@ -151,7 +151,7 @@ it('a worker that has not loaded its access policy yet rejects requests with 503
 });
 
 describe('permission revocation', () => {
-  const revoke = () => gate.adopt(compileFilePolicy(grants.filter(({ name }) => name === 'readers')));
+  const revoke = () => gate.adopt(compileAccessFilePolicy(grants.filter(({ name }) => name === 'readers')));
   const until = async (condition: () => boolean) => {
     while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
   };

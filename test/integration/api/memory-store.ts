@@ -15,18 +15,18 @@ import type {
 import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/entry.js';
 import { parseExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
-import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
-import { claimKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
-import { packChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
+import { jobClaimRecordKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
+import { encodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { evaluateTransaction } from '../../../core/replication/primary/transactions.js';
 import { QueueCache } from '../../../core/replication/state/unclaimed-jobs.js';
-import type { Leader } from '../../../core/replication/state/leader.js';
+import type { LeaderState } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { scanHistory } from '../../../node/cluster/history/history-scan.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
-import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
+import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { PartitionLogPositions } from '../../../node/cluster/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -82,7 +82,7 @@ export class MemoryStore implements KvBackend {
     const { range, ...rest } = query;
     const scan = { ...rest, ...range, partitions: [{ partition: 0, epoch: 3 }] };
     const turns = new EventLoopBudget(1_000, (run) => void setImmediate(run));
-    const page = new LocalPageReader(this.replica, turns, scan, (response) =>
+    const page = new LocalRangePageReader(this.replica, turns, scan, (response) =>
       this.answer(() => done({ type: 'found', ...response })),
     );
     page.start();
@@ -169,7 +169,7 @@ export class MemoryStore implements KvBackend {
     if (rejected !== null) return rejected;
     const { key, value, contentType, idempotencyKey } = operation;
     const request = idempotencyRecordIdOf(operation);
-    const before = this.idempotencyRecords.get(recordIdScope(request));
+    const before = this.idempotencyRecords.get(idempotencyLookupId(request));
     if (idempotencyKey !== '' && before !== undefined) {
       if (before.request !== request) return notApplied('idempotencyConflict');
       return before.outcome.type === 'applied' ? { ...before.outcome, replayed: true } : before.outcome;
@@ -192,7 +192,7 @@ export class MemoryStore implements KvBackend {
       replayed: false,
       acks: 2,
     };
-    this.idempotencyRecords.set(recordIdScope(request), { request, outcome });
+    this.idempotencyRecords.set(idempotencyLookupId(request), { request, outcome });
     return outcome;
   }
 
@@ -202,7 +202,7 @@ export class MemoryStore implements KvBackend {
     const queues = new QueueCache();
     for (const { type, key } of transaction.operations)
       if (type === 'claim') queues.of(name(key)).found(this.freeJobs(name(key)), null);
-    const leader = { unapplied: new Map(), queues } as unknown as Leader;
+    const leader = { unapplied: new Map(), queues } as unknown as LeaderState;
     const replica = { log: { lastSeq: this.seq } } as unknown as Replica;
     const moment = { logTime: Date.now(), version: { epoch: 3, seq: this.seq + 1 } };
     const {
@@ -217,16 +217,16 @@ export class MemoryStore implements KvBackend {
       else this.rows.set(name(key), { version, contentType, value: bytes });
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
-    this.log({ ...entry, contentType: '', value: packChanges(changes, kept) });
+    this.log({ ...entry, contentType: '', value: encodeLogEntryChanges(changes, kept) });
     const fields = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...fields, result };
-    this.idempotencyRecords.set(recordIdScope(request), { request, outcome: { ...outcome, result: kept } });
+    this.idempotencyRecords.set(idempotencyLookupId(request), { request, outcome: { ...outcome, result: kept } });
     return outcome;
   }
 
   private freeJobs(queue: string): string[] {
     const isHeld = (job: string, { version }: Row) => {
-      const claim = this.rows.get(name(claimKey(Buffer.from(job, 'latin1'))));
+      const claim = this.rows.get(name(jobClaimRecordKey(Buffer.from(job, 'latin1'))));
       return claim !== undefined && parseExpiryRecord(claim.value).version.seq === version.seq;
     };
     return [...this.rows]

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { Permissions, accessVerbs, type AccessVerb } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
-import { dataKeyOf } from '../../../core/protocol/model/expiry.js';
+import { internalKeyToDataKey } from '../../../core/protocol/model/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import { requiredPermissions } from '../../../node/rest/auth/required-permissions.js';
@@ -296,7 +296,7 @@ async function hold(rules: PatternRule[], request: TestRequest, present: boolean
   if (response.status === 403) expect(after).toEqual(before);
   for (const name of new Set([...before.keys(), ...after.keys()])) {
     if (before.get(name) === after.get(name)) continue;
-    const one = Buffer.from(dataKeyOf(Buffer.from(name, 'latin1'))).toString('latin1');
+    const one = Buffer.from(internalKeyToDataKey(Buffer.from(name, 'latin1'))).toString('latin1');
     const verb = name === one && !after.has(name) ? 'delete' : 'write';
     const isCleared = name !== one && !after.has(name);
     expect({ one, verb, may: isCleared || mayDo(verb, one) }).toEqual({ one, verb, may: true });

@@ -7,7 +7,7 @@ import { openApi30Document, openApiDocument } from '../../../node/rest/openapi/o
 import { dataRoutes } from '../../../node/rest/data-routes.js';
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import { registerGatewayMetrics } from '../../../node/rest/api-metrics.js';
-import { timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';
+import { latencySlotIndexAt, latencySlotMs } from '../../../core/status-snapshot/latency-history.js';
 import type { WorkerActivityReport } from '../../../node/telemetry/status/activity.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { RunningApi } from './running-api.js';
@@ -99,10 +99,10 @@ describe('status endpoints', () => {
   });
 
   it('report recently acknowledged writes', async () => {
-    const before = timeSlotAt(Date.now());
+    const before = latencySlotIndexAt(Date.now());
     for (let key = 0; key < 3; key += 1) expect((await api.put(`key-${key}`, 'x')).status).toBe(201);
     const activity = await read('/v1/activity', `/v1/activity?since=${before}`);
-    expect(activity).toMatchObject({ worker: 'a', bootId: 'run-a', slotMs });
+    expect(activity).toMatchObject({ worker: 'a', bootId: 'run-a', slotMs: latencySlotMs });
     const { slots, disk } = activity as WorkerActivityReport;
     const counts = slots.flatMap((slot) => slot.counts.map(([, writes]) => writes));
     expect(counts.reduce((sum, writes) => sum + writes, 0)).toBe(3);

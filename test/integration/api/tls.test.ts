@@ -10,8 +10,8 @@ import { afterAll, afterEach, describe, expect, it } from '@jest/globals';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
-import { fetchFromProcess } from '../../../platform/http/internal-client.js';
-import { LoopbackBypass } from '../../../platform/http/loopback-bypass.js';
+import { fetchInternalJson } from '../../../platform/http/internal-client.js';
+import { LoopbackAuthBypass } from '../../../platform/http/loopback-bypass.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateDirectory } from '../../support/certificates.js';
@@ -191,22 +191,22 @@ describe('requests between cluster processes', () => {
     'authenticate with the cluster key in TLS mode %s',
     async (mode) => {
       const { api } = await started(mode);
-      const response = await fetchFromProcess(keys, requestOptions(api));
+      const response = await fetchInternalJson(keys, requestOptions(api));
       expect(response).toMatchObject({ reportedBy: 'a' });
-      await expect(fetchFromProcess(otherKeys, requestOptions(api))).rejects.toThrow();
+      await expect(fetchInternalJson(otherKeys, requestOptions(api))).rejects.toThrow();
     },
   );
 
   it('do not fall back from TLS to plaintext', async () => {
     const api = await new RunningApi().start();
     apis.push(api);
-    await expect(fetchFromProcess(keys, requestOptions(api))).rejects.toThrow();
+    await expect(fetchInternalJson(keys, requestOptions(api))).rejects.toThrow();
   });
 });
 
 describe('a request from localhost when unauthenticated loopback access is enabled', () => {
   it('requires neither TLS nor authentication, unless the request was proxied', async () => {
-    const { api } = await started('required', { loopbackBypass: new LoopbackBypass(true) });
+    const { api } = await started('required', { loopbackBypass: new LoopbackAuthBypass(true) });
     expect(await plainStatus(api)).toBe(404);
     expect((await api.fetch('/v1/status')).status).toBe(200);
     for (const field of ['X-Forwarded-For', 'Forwarded']) {
@@ -219,7 +219,7 @@ describe('a request from localhost when unauthenticated loopback access is enabl
     const audit = { level: 'none', append: () => undefined } as const;
     const gate = new PolicyAuthorizer({ isInternal: () => false, audit });
     gate.adopt({ mode: 'enforce', grants: [], issuers: [] });
-    const bypass = new LoopbackBypass(true);
+    const bypass = new LoopbackAuthBypass(true);
     const { api } = await started('optional', {
       loopbackBypass: bypass,
       authorizer: gate,

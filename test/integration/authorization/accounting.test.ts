@@ -1,8 +1,8 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { encodeTransactionResult } from '../../../core/protocol/model/transaction.js';
-import { rejectionResponse } from '../../../node/rest/routes/transaction-response.js';
-import { toTransactionEvaluation } from '../../../node/service/store-operations.js';
+import { formatTransactionFailure } from '../../../node/rest/routes/transaction-response.js';
+import { classifyTransactionOutcome } from '../../../node/service/store-operations.js';
 import { admin, SecuredApi, serialize, until, type HttpRequest } from './secured-api.js';
 
 jest.setTimeout(60_000);
@@ -139,8 +139,8 @@ it('the 412 response for a missing owner key does not leak stored values, even i
     type: 'unchanged',
     result: encodeTransactionResult({ outcome: 'noOwner', numbers: [], rows }),
   } as const;
-  const evaluation = toTransactionEvaluation(outcome);
-  const reply = evaluation.type === 'rejected' ? rejectionResponse(evaluation) : null;
+  const evaluation = classifyTransactionOutcome(outcome);
+  const reply = evaluation.type === 'rejected' ? formatTransactionFailure(evaluation) : null;
   expect(reply?.status).toBe(412);
   expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');
 });

@@ -8,7 +8,7 @@ import { StatusPage } from '../../../operator/status-page/status-page.js';
 import { createStatusServer, type StatusSource } from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { createWriteAccessProof } from '../../../platform/access/write-access-challenge.js';
-import { listenOn } from '../../../platform/listen.js';
+import { listenOnAddress } from '../../../platform/listen.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { parseTarget } from '../../../core/backup/target-spec.js';
@@ -72,7 +72,7 @@ const kubernetes = { mode: 'Kubernetes', server: controllerWith({}), port: 0 };
 
 beforeAll(async () => {
   await Promise.all([secured.api.start(), open.start()]);
-  for (const one of [local, kubernetes]) one.port = await listenOn(one.server, '127.0.0.1', 0);
+  for (const one of [local, kubernetes]) one.port = await listenOnAddress(one.server, '127.0.0.1', 0);
 });
 afterAll(async () => {
   for (const { server } of [local, kubernetes]) server.close().closeAllConnections();

@@ -1,7 +1,7 @@
 /** A running operator survives every JSON type in every field of the objects that users can edit. */
 import { expect, it, jest } from '@jest/globals';
 import { restartAnnotation } from '../../../operator/kubernetes/objects/observed-state.js';
-import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
+import { decodeRingConfigMapData } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleResource } from '../../support/custom-resource-examples.js';
 import { hostileValues, jsonMutations } from '../../support/json-mutations.js';
 import type { ModelCluster } from './model-cluster.js';
@@ -83,7 +83,7 @@ it.each([
 
 function isAccepted(data: Record<string, string>): boolean {
   try {
-    decodeRingContents({ data });
+    decodeRingConfigMapData({ data });
     return true;
   } catch {
     return false;

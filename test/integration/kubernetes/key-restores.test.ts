@@ -6,7 +6,7 @@ import {
   type KeyRestoreReport,
   type KeyRestoreTask,
 } from '../../../core/backup/key-restore-message.js';
-import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
 import { KeyRestoreRunner } from '../../../operator/backup/key-restore-runner.js';
 import { RestoreReconciler } from '../../../operator/kubernetes/restores/restore-reconciler.js';
 import type { RestoreStatus } from '../../../operator/kubernetes/restores/restore-objects.js';
@@ -55,7 +55,7 @@ class Operator {
     });
     this.restores = new KeyRestoreRunner({
       clock: timers(),
-      view: () => ({ workers: { all: () => workers } }) as unknown as ControllerView,
+      view: () => ({ workers: { all: () => workers } }) as unknown as ControllerStatusInput,
       send: (worker, command) => sent.push({ worker, order: command }),
     });
     this.reconciler = new RestoreReconciler({

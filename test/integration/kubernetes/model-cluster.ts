@@ -11,7 +11,7 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { ClosableWorkerConnections } from '../../../operator/kubernetes/controller-host.js';
 import { readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { KubernetesOperator } from '../../../operator/kubernetes/kubernetes-operator.js';
-import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
+import { decodeRingConfigMapData } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import type { KvorumClusterStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import type { ControllerInbox } from '../../../operator/ports.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
@@ -111,7 +111,7 @@ export class ModelCluster implements WorkerDependencies {
 
   ring(): RingRecord | null {
     const object = this.api.find('api/v1/configmaps', 'kv-ring');
-    return object === undefined ? null : decodeRingContents(object as ConfigMap).record;
+    return object === undefined ? null : decodeRingConfigMapData(object as ConfigMap).record;
   }
 
   get wanted(): number {

@@ -1,6 +1,6 @@
 /** Tests each of the operator's user-facing tasks on a model cluster. */
 import { describe, expect, it, jest } from '@jest/globals';
-import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
+import { recoveryEpochSafetyMargin } from '../../../core/control/ring/epoch-clock.js';
 import { isPodReady, type VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster, type OperatorProcess } from './model-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
@@ -353,7 +353,7 @@ describe('operator', () => {
     cluster.startOperator();
     await reached(cluster, () => cluster.condition('Ready') === 'True' && cluster.pods().length === 4);
     expect(cluster.ring()?.epochCounter).toBeGreaterThanOrEqual(
-      (ring?.epochCounter ?? 0) + maxUnobservedEpochs,
+      (ring?.epochCounter ?? 0) + recoveryEpochSafetyMargin,
     );
     expect(cluster.lostWrites()).toEqual([]);
   });

@@ -6,8 +6,8 @@
 import { isTerminating, type StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { Change } from '../../support/fake-api/fake-api-server.js';
 import {
-  commitQuorum,
-  hasIdentity,
+  commitQuorumSize,
+  includesReplica,
   type ReplicaIdentity,
   type RingRecord,
 } from '../../../core/ring/ring-record.js';
@@ -83,7 +83,7 @@ export class SafetyChecker {
       const former = before?.partitions[partition]?.epoch ?? 0;
       if (record.epoch === former) return;
       if (record.epoch < former) this.report(`the epoch of ${partition} fell`);
-      if (!hasIdentity(record.voters, record.primary)) this.report(`the primary of ${partition} is no voter`);
+      if (!includesReplica(record.voters, record.primary)) this.report(`the primary of ${partition} is no voter`);
       const level = record.voters.filter((voter) => {
         const worker = this.cluster.workers.get(voter.id);
         const replica = worker?.storeId === voter.storeId ? worker.replicas.get(partition) : undefined;
@@ -93,7 +93,7 @@ export class SafetyChecker {
           this.holdsAll(replica.log, partition)
         );
       });
-      if (level.length < commitQuorum(record.voters.length))
+      if (level.length < commitQuorumSize(record.voters.length))
         this.report(`partition ${partition}: no majority is in sync`);
     });
   }

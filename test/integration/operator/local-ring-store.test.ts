@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { LocalRingStore } from '../../../operator/local/local-ring-store.js';
-import { formatWorkerEntry, parseWorkerEntry } from '../../../operator/worker-list.js';
+import { formatWorkerListEntry, parseWorkerListEntry } from '../../../operator/worker-list.js';
 import { ProcessLock } from '../../../platform/process-lock.js';
 import type { RingLoadOutcome, RingUpdateOutcome } from '../../../operator/ports.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -141,14 +141,14 @@ describe('LocalRingStore', () => {
   });
 });
 
-describe('parseWorkerEntry', () => {
+describe('parseWorkerListEntry', () => {
   it('round-trips valid worker addresses and rejects invalid ones', () => {
     for (const text of ['worker-1@127.0.0.1:7501:7401/zone-a', 'w@host.local:1:2', 'w@[::1]:1:2']) {
-      expect(formatWorkerEntry(parseWorkerEntry(text))).toBe(text);
+      expect(formatWorkerListEntry(parseWorkerListEntry(text))).toBe(text);
     }
-    expect(parseWorkerEntry('w@[::1]:1:2').host).toBe('::1');
+    expect(parseWorkerListEntry('w@[::1]:1:2').host).toBe('::1');
     for (const text of ['', 'w', 'w@h', 'w@h:1', 'w@h:1:99999', 'w w@h:1:2', 'w@h:1:2/', 'w@h:1:2:3']) {
-      expect(() => parseWorkerEntry(text)).toThrow(/must contain/);
+      expect(() => parseWorkerListEntry(text)).toThrow(/must contain/);
     }
   });
 });

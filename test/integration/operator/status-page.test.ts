@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
-import { SnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
+import { StatusSnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
 import { SseClients } from '../../../operator/status-page/sse-clients.js';
 import { ActivityPoller } from '../../../operator/status-page/activity-poller.js';
 import { createStatusServer } from '../../../operator/status-server.js';
@@ -82,7 +82,7 @@ async function until(what: string, isTrue: () => boolean): Promise<void> {
 
 let server: Server;
 let viewers: SseClients;
-let feed: SnapshotFeed;
+let feed: StatusSnapshotFeed;
 let log: EventLog;
 let url = '';
 const open: Viewer[] = [];
@@ -100,7 +100,7 @@ beforeEach(async () => {
     events: () => log.all(),
   };
   const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
-  feed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
+  feed = new StatusSnapshotFeed({ streamId: 'stream', source, activities, timers });
   viewers = new SseClients({ feed, timers, maxViewers: viewersMax, stuckMs: 2_000 });
   const status = {
     status: () => never(),

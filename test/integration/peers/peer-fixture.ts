@@ -3,12 +3,12 @@ import { connect, type Socket } from 'node:net';
 import { defaultLimits } from '../../../core/limits.js';
 import {
   protocolVersion,
-  type Hello,
+  type HandshakeHello,
   type PeerMessage,
 } from '../../../core/protocol/messages/peer-message.js';
-import { TcpControllers } from '../../../node/cluster/peers/tcp-controllers.js';
+import { TcpControllerConnections } from '../../../node/cluster/peers/tcp-controllers.js';
 import { TcpListener } from '../../../node/cluster/peers/tcp-listener.js';
-import { TcpPeers } from '../../../node/cluster/peers/tcp-peers.js';
+import { TcpPeerConnections } from '../../../node/cluster/peers/tcp-peers.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { createLogger } from '../../../platform/logger.js';
@@ -18,9 +18,9 @@ import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { createStreamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
-import type { PeerBoot } from '../../../core/protocol/messages/log-command.js';
-import type { Member } from '../../../core/ring/ring-record.js';
-import type { WorkerInbox } from '../../../node/ports.js';
+import type { PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { RingMember } from '../../../core/ring/ring-record.js';
+import type { WorkerNetworkHandlers } from '../../../node/ports.js';
 import { testKeys } from '../../support/cluster-keys.js';
 
 export const host = '127.0.0.1';
@@ -44,8 +44,8 @@ export async function until(what: string, isTrue: () => boolean | Promise<boolea
   }
 }
 
-export class RecordingInbox implements WorkerInbox {
-  readonly connected: PeerBoot[] = [];
+export class RecordingInbox implements WorkerNetworkHandlers {
+  readonly connected: PeerBootRecord[] = [];
   readonly disconnected: string[] = [];
   readonly messages: { peer: string; message: PeerMessage }[] = [];
   /** Number of keepalive messages, which can arrive at any time and are not listed in `messages`. */
@@ -53,7 +53,7 @@ export class RecordingInbox implements WorkerInbox {
   readonly controllers: string[] = [];
   readonly requests: ControlRequest[] = [];
 
-  peerConnected(peer: PeerBoot): void {
+  peerConnected(peer: PeerBootRecord): void {
     this.connected.push(peer);
   }
   peerDisconnected(peer: string): void {
@@ -84,7 +84,7 @@ interface WorkerSettings {
   port?: number;
   queueBytesMax?: number;
   silentMs?: number;
-  seen?: Hello['seen'];
+  seen?: HandshakeHello['seen'];
   keys?: ClusterKeys;
 }
 
@@ -117,8 +117,8 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
     metrics: new StreamMetrics(metrics),
     seen,
   };
-  const peers = new TcpPeers(options, () => inbox);
-  const controllers = new TcpControllers(logger, () => inbox);
+  const peers = new TcpPeerConnections(options, () => inbox);
+  const controllers = new TcpControllerConnections(logger, () => inbox);
   const listener = new TcpListener(options, peers, controllers);
   const port = await listener.listen({ host, port: settings.port ?? 0 });
   const stop = () => {
@@ -136,7 +136,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
 
 export type StartedWorker = Awaited<ReturnType<typeof startWorker>>;
 
-export function members(...workers: { id: string; port: number }[]): Map<string, Member> {
+export function members(...workers: { id: string; port: number }[]): Map<string, RingMember> {
   const rest = { host, clientPort: 1, zone: 'z', state: 'active' as const };
   return new Map(workers.map(({ id, port }) => [id, { ...rest, peerPort: port }]));
 }
@@ -145,7 +145,7 @@ export function join(...workers: StartedWorker[]): void {
   for (const worker of workers) worker.peers.connect(members(...workers));
 }
 
-export function helloOf(changes: Partial<Hello> = {}): Hello {
+export function helloOf(changes: Partial<HandshakeHello> = {}): HandshakeHello {
   const rest = { protocolVersion, role: 'worker' as const, clusterId: 'c1', storeId: 's', seen: null };
   return { ...rest, id: 'a', bootCount: 1, runId: 'r', pid: 0, ...changes };
 }

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import {
   helloCodec,
   protocolVersion,
-  type Hello,
+  type HandshakeHello,
   type PeerMessage,
 } from '../../../core/protocol/messages/peer-message.js';
 import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
@@ -178,7 +178,7 @@ describe('peer connections', () => {
 
   it('have a longer idle timeout for a controller than for a worker, because a controller is busy right after startup', async () => {
     const worker = await startWorker('m', { silentMs: 600 });
-    const greet = (hello: Hello) => dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
+    const greet = (hello: HandshakeHello) => dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
     greet(helloOf({ role: 'controller', id: 'c' }));
     await until('the controller', () => worker.inbox.controllers.length === 1);
     greet(helloOf({ id: 'a' }));
@@ -190,7 +190,7 @@ describe('peer connections', () => {
 });
 
 describe('peer handshakes', () => {
-  async function refusedAs(worker: StartedWorker, hello: Hello, reason: string): Promise<void> {
+  async function refusedAs(worker: StartedWorker, hello: HandshakeHello, reason: string): Promise<void> {
     const socket = dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
     let responded = 0;
     socket.on('data', (chunk) => (responded += chunk.length));
@@ -210,7 +210,7 @@ describe('peer handshakes', () => {
 
   it('let a restarted worker replace its old connection, but reject a connection from its earlier process', async () => {
     const worker = await startWorker('m');
-    const greet = (changes: Partial<Hello>) =>
+    const greet = (changes: Partial<HandshakeHello>) =>
       dial(worker.port, preamble('stream'), framed(encode(helloCodec, helloOf(changes))));
     greet({ bootCount: 5, runId: 'five' });
     await until('the first', () => worker.inbox.connected.length === 1);

@@ -4,12 +4,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { manifestFileName } from '../../../core/backup/target-layout.js';
-import { entryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { listBackups } from '../../support/backup-listing.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
-import { TailFile } from '../../../node/backup/log-tail-file.js';
+import { LogTailFileBuilder } from '../../../node/backup/log-tail-file.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { BackupHarness } from './backup-harness.js';
 import { bytesOf, entry, textOf } from './entries.js';
@@ -31,7 +31,7 @@ afterEach(() => {
 function stateAt(source: BackupHarness, partition: number, throughSeq: number): Record<string, string> {
   const state = new Map<string, string>();
   for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
-    const { kind, key, value } = entryContent(entry);
+    const { kind, key, value } = decodeEntryContent(entry);
     if (kind === 'delete') state.delete(textOf(key));
     else state.set(textOf(key), `${entry.seq} ${textOf(value)}`);
   }
@@ -186,7 +186,7 @@ describe('backup files', () => {
 });
 
 it('the size limit of a backup file of log entries includes their idempotency keys', () => {
-  const tail = new TailFile(10_000);
+  const tail = new LogTailFileBuilder(10_000);
   for (let seq = 1; seq <= 50; seq += 1)
     tail.add(0, [entry(5, seq, { value: '', idempotencyKey: 'x'.repeat(200) })]);
   expect(tail.isFull).toBe(true);

@@ -9,13 +9,13 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { BackupReport, BackupReportOf } from '../../../core/backup/backup-message.js';
 import type { BackupFile, Manifest } from '../../../core/backup/manifest.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogRangeOutcome, LogRangeRead } from '../../../core/protocol/messages/history-message.js';
+import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../../core/protocol/messages/history-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterCommand } from '../../../node/backup/snapshot/backup-ipc.js';
 import { BackupWriter } from '../../../node/backup/snapshot/backup-writer.js';
-import { BackupSession, type BackupReplicas } from '../../../node/backup/snapshot/backup-session.js';
+import { BackupSession, type BackupReplicaSource } from '../../../node/backup/snapshot/backup-session.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { entry, type EntryFields } from './entries.js';
@@ -24,7 +24,7 @@ import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 const place = { run: 'r', target: '', directory: 'c/life', id: '2026-12-18T03-17-02Z' };
 const epoch = 5;
 
-export class BackupHarness implements BackupReplicas {
+export class BackupHarness implements BackupReplicaSource {
   readonly directory = createTempDirectory('memory');
   readonly target: BackupTarget;
   readonly tablePath = path.join(this.directory, 'table.db');
@@ -43,7 +43,7 @@ export class BackupHarness implements BackupReplicas {
    */
   constructor(fileBytes?: number, recipients: readonly string[] = [], bucket?: BackupTarget) {
     const target = bucket ?? new DirectoryTarget(path.join(this.directory, 'backups'));
-    this.target = withBackupKeys(target, loadBackupKeys(recipients, {}));
+    this.target = withBackupEncryption(target, loadEncryptionKeys(recipients, {}));
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: BackupWriter = new BackupWriter({
       ...{ location: place, worker: 'w', tablePath: this.tablePath, target: this.target, attempt: 'abc123' },
@@ -83,8 +83,8 @@ export class BackupHarness implements BackupReplicas {
 
   readHistory(
     partition: number,
-    { fromSeq, bytesMax }: LogRangeRead,
-    done: (outcome: LogRangeOutcome) => void,
+    { fromSeq, bytesMax }: LogRangeReadRequest,
+    done: (outcome: LogRangeReadOutcome) => void,
   ): void {
     const log = this.logs.get(partition) ?? [];
     const baseSeq = this.trimmed.get(partition) ?? 0;

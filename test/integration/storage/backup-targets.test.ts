@@ -6,13 +6,13 @@ import type { AddressInfo, Server } from 'node:net';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { createPvcServer } from '../../../backup/targets/pvc-server.js';
-import { inheritedClusterKeys, PvcTarget } from '../../../backup/targets/pvc-target.js';
+import { createBackupFileServer } from '../../../backup/targets/pvc-server.js';
+import { loadClusterKeysFromEnv, PvcTarget } from '../../../backup/targets/pvc-target.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import { putAndVerify, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
+import { uploadAndVerifyFile, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
 import { backupCredentialsVariable } from '../../../platform/configuration/backup-identity-setting.js';
-import { listenOn } from '../../../platform/listen.js';
+import { listenOnAddress } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
 import { S3Server } from '../../support/s3-server.js';
@@ -46,9 +46,9 @@ keys.replace(generateClusterKey(), 'this test');
 
 /** Returns a target on a volume that another pod serves. This process plays the role of that pod. */
 async function returned(): Promise<BackupTarget> {
-  const volume = createPvcServer(new DirectoryTarget(directory), keys);
+  const volume = createBackupFileServer(new DirectoryTarget(directory), keys);
   volumes.push(volume);
-  const port = await listenOn(volume, '127.0.0.1', 0);
+  const port = await listenOnAddress(volume, '127.0.0.1', 0);
   return new PvcTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
 }
 
@@ -78,7 +78,7 @@ describe('a directory as the backup target', () => {
   it('fails without retrying on an error that requires an administrator', async () => {
     writeFileSync(path.join(directory, 'file'), '');
     const target = await openTarget({ folder: path.join(directory, 'file') });
-    await expect(putAndVerify(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(uploadAndVerifyFile(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
   });
 });
 
@@ -132,7 +132,7 @@ describe('a PVC as the backup target', () => {
   });
 
   it('reports that the cluster key is required when a worker has none', () => {
-    expect(() => inheritedClusterKeys({})).toThrow('requires the cluster key');
+    expect(() => loadClusterKeysFromEnv({})).toThrow('requires the cluster key');
   });
 });
 
@@ -142,7 +142,7 @@ describe('S3 as the backup target', () => {
   it('retries while the server is busy', async () => {
     const target = await open();
     server.faults.busy = 2;
-    await putAndVerify(target, 'a', Buffer.from('x'));
+    await uploadAndVerifyFile(target, 'a', Buffer.from('x'));
     expect((await readEntireFile(target, 'a')).toString()).toBe('x');
   });
 
@@ -150,7 +150,7 @@ describe('S3 as the backup target', () => {
     const target = await open();
     server.faults.lying = 1;
     server.requests = 0;
-    await putAndVerify(target, 'a', Buffer.from('content'));
+    await uploadAndVerifyFile(target, 'a', Buffer.from('content'));
     expect((await readEntireFile(target, 'a')).toString()).toBe('content');
     expect(server.requests).toBe(5);
   });
@@ -165,7 +165,7 @@ describe('S3 as the backup target', () => {
   it('fails quickly when the credentials are rejected', async () => {
     const target = await open();
     server.accessKey = 'another';
-    await expect(putAndVerify(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(uploadAndVerifyFile(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     server.accessKey = 'test-key';
   });
 

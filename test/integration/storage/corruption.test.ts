@@ -3,12 +3,12 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { entryContent, type Entry } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/entry.js';
 import type { RecoveredLocalStore } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { recoverLocalStore } from '../../../node/storage/crash-recovery.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { TableScrub } from '../../../node/storage/table/table-scrub.js';
+import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { append, bytesOf, entry, promise, sync, textOf } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
@@ -106,7 +106,7 @@ function check(directory: string): Outcome {
   } catch (error) {
     // Only the expected storage errors are acceptable; any other error fails the test.
     const name = error instanceof Error ? error.name : '';
-    if (name === 'DataLossError' || name === 'ForeignStoreError') return 'lostData';
+    if (name === 'DataLossError' || name === 'StoreIdentityMismatchError') return 'lostData';
     if (name === 'StorageError') return 'failed';
     throw error;
   } finally {
@@ -155,7 +155,7 @@ function checkOpened(recovered: RecoveredLocalStore, log: LogFile, table: TableF
 function checkTable(table: TableFile, partition: number, throughSeq: number): boolean {
   let intact = true;
   for (let seq = 1; seq <= throughSeq; seq += 1) {
-    const expected = entryContent(written(partition, seq));
+    const expected = decodeEntryContent(written(partition, seq));
     const row = table.get(partition, bytesOf(`key-${seq}`));
     if (row === null || row === 'corrupt') intact = false;
     else judge([textOf(row.value), row.version], [textOf(expected.value), expected.version]);
@@ -166,7 +166,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
     }
   }
   if (intact) return true;
-  const scrub = new TableScrub(table.database);
+  const scrub = new TableScrubber(table.database);
   const corrupt = new Set<number | null>();
   for (let step = 0; step < 20; step += 1) for (const one of scrub.step(100)) corrupt.add(one);
   expect([...corrupt].some((one) => one === partition || one === null)).toBe(true);
@@ -176,7 +176,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
 it('the background corruption scan slows down on a small table, so that a full pass takes ten minutes', () => {
   const directory = createTempDirectory('memory');
   const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
-  const scrub = new TableScrub(table.database);
+  const scrub = new TableScrubber(table.database);
   const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, x'')`);
   const paces = [1, 60_000, 10_000_000].map((id) => {
     insert.run(id, bytesOf(String(id)));
@@ -203,7 +203,7 @@ it('the background corruption scan reports a corrupt last page of the table inst
   bytes.fill(0, (page - 1) * pageBytes, page * pageBytes);
   writeFileSync(file, bytes);
   const corrupt = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
-  expect([...new TableScrub(corrupt.database).step(null)]).toEqual([null]);
+  expect([...new TableScrubber(corrupt.database).step(null)]).toEqual([null]);
   corrupt.close();
   removeTempDirectory(directory);
 });

@@ -5,7 +5,7 @@ import { afterEach, expect, it } from '@jest/globals';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { findBackups } from '../../support/backup-listing.js';
-import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
@@ -37,7 +37,7 @@ async function encryptedBackup(): Promise<BackupHarness> {
 
 /** Returns the same target, opened with the given private key. */
 function seenWith(source: BackupHarness, identity: string): BackupTarget {
-  return withBackupKeys(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
+  return withBackupEncryption(source.target, loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
 }
 
 it('an encrypted backup can be decrypted with a private key given as text, as a file or as a mounted Secret', async () => {
@@ -87,7 +87,7 @@ it('restoring an encrypted backup fails up front if the private key is missing o
   await expect(checkKeys(outsider)).rejects.toThrow('does not match any recipient');
   await checkKeys(seenWith(source, testKeyPair.identity));
   expect(() => seenWith(source, '/nowhere/key.txt')).toThrow('decryption key (KVORUM_BACKUP_IDENTITY)');
-  expect(() => loadBackupKeys(['age1mistyped'], {})).toThrow('is not a valid age public key');
+  expect(() => loadEncryptionKeys(['age1mistyped'], {})).toThrow('is not a valid age public key');
 });
 
 it('the file integrity of an encrypted backup can be verified without the private key, and its contents with it', async () => {

@@ -1,6 +1,6 @@
 /** Builds log entries and log commands for the storage tests. */
 import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/entry.js';
-import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
 import type Database from 'better-sqlite3';
 import { checksum } from '../../../platform/checksum.js';
 import {
@@ -50,16 +50,16 @@ export function entryOfSize(seq: number, bytes: number): Entry {
   return entry(5, seq, { value: 'x'.repeat(bytes - length) });
 }
 
-export function sync(partition: number, epoch: number, cutTo = 0, added: Entry[] = []): LogCommand {
+export function sync(partition: number, epoch: number, cutTo = 0, added: Entry[] = []): LogWriterCommand {
   const epochStarts = [{ epoch, firstSeq: cutTo + 1 }];
   return { type: 'sync', partition, epoch, cutTo, epochStarts, entries: added, snapshot: null };
 }
 
-export function append(partition: number, epoch: number, added: Entry[]): LogCommand {
+export function append(partition: number, epoch: number, added: Entry[]): LogWriterCommand {
   return { type: 'append', partition, epoch, entries: added };
 }
 
-export function promise(partition: number, epoch: number): LogCommand {
+export function promise(partition: number, epoch: number): LogWriterCommand {
   return { type: 'promise', partition, epoch };
 }
 

@@ -2,11 +2,11 @@ import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import { packChanges, maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
+import { encodeLogEntryChanges, maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
 import { messageBytesMax } from '../../../core/protocol/wire/message-fields.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { TableScrub } from '../../../node/storage/table/table-scrub.js';
+import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { put } from '../../unit/replication/sample-entries.js';
 import { entry } from './entries.js';
 
@@ -63,7 +63,7 @@ describe('idempotency records, which the table stores in blocks', () => {
   it('are split into blocks that each fit in one snapshot transfer message', () => {
     const table = open();
     const change = { kind: 'put', created: true, key: Buffer.from('k'), contentType: '' } as const;
-    const value = packChanges(
+    const value = encodeLogEntryChanges(
       [{ ...change, value: Buffer.alloc(0) }],
       Buffer.alloc(maxStoredResultBytes, 'r'),
     );
@@ -154,7 +154,7 @@ describe('idempotency records, which the table stores in blocks', () => {
     write(table, [keyed(1, 'a')]);
     table.database.exec("UPDATE reply_blocks SET replies = replace(replies, '5000', '6000')");
     expect(() => seqOf(table, 'a')).toThrow('corrupt');
-    const scrub = new TableScrub(table.database);
+    const scrub = new TableScrubber(table.database);
     const found = new Set<number | null>();
     while (scrub.rounds === 0) for (const partition of scrub.step(100)) found.add(partition);
     expect([...found]).toEqual([1]);

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { append, entry, promise, sync } from './entries.js';
 import { createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
-import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 
@@ -54,7 +54,7 @@ describe('the metadata that detects a disk rolled back to an earlier state', () 
   afterEach(() => removeTempDirectory(directory));
 
   /** Returns the log position before the transactions and after each of them. */
-  async function positions(store: LocalStore, ...transactions: LogCommand[][]): Promise<number[]> {
+  async function positions(store: LocalStore, ...transactions: LogWriterCommand[][]): Promise<number[]> {
     const found = [store.log.position];
     for (const commands of transactions) {
       await submitDone(store, commands);

@@ -6,11 +6,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, expect, it } from '@jest/globals';
-import { entryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
 import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
-import { DownloadedFiles } from '../../../backup/read/downloaded-files.js';
-import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { BackupFileDownloader } from '../../../backup/read/downloaded-files.js';
+import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import type { BackupHarness } from './backup-harness.js';
@@ -32,7 +32,7 @@ function createHarness(...given: ConstructorParameters<typeof LogArchiveHarness>
 function stateAt(source: BackupHarness, partition: number, throughSeq: number): Record<string, string> {
   const state = new Map<string, string>();
   for (const entry of source.logs.get(partition)?.slice(0, throughSeq) ?? []) {
-    const { kind, key, value } = entryContent(entry);
+    const { kind, key, value } = decodeEntryContent(entry);
     if (kind === 'delete') state.delete(textOf(key));
     else state.set(textOf(key), `${entry.seq} ${textOf(value)}`);
   }
@@ -89,7 +89,7 @@ it('the log archive is encrypted with the same key as full backups', async () =>
   expect(files.filter((name) => name.includes('/log/')).length).toBeGreaterThan(3);
   for (const name of files)
     expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users|Ada|Grace/);
-  const reading = withBackupKeys(source.target, loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
+  const reading = withBackupEncryption(source.target, loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
   expect(await logged.restored(0, at, reading)).toEqual({ 'users/42': '1 Ada', 'users/43': '2 Grace' });
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
@@ -178,7 +178,7 @@ it('a fetched log archive file is rejected if its hash does not match', async ()
   const [file] = logged.restorePoints[0]?.files ?? [];
   const { target, directory } = logged.source;
   const changed = { name: file?.name ?? '', bytes: 1, sha256: '0'.repeat(64) };
-  const fetched = new DownloadedFiles(target, 'c/life/log', path.join(directory, 'work'));
+  const fetched = new BackupFileDownloader(target, 'c/life/log', path.join(directory, 'work'));
   await expect(fetched.file(changed)).rejects.toThrow('hash does not match');
   await fetched.close();
 });

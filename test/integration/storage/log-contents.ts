@@ -1,12 +1,12 @@
 /** Helpers that open a `LogFile` on an existing database connection and inspect its contents. */
 import { expect } from '@jest/globals';
 import type Database from 'better-sqlite3';
-import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { promise, sync } from './entries.js';
 
 export const identity = { clusterId: 'c', newStoreId: 'a1' };
-export const initialBoot: LogCommand[] = [promise(1, 5), sync(1, 5), promise(2, 5), sync(2, 5)];
+export const initialBoot: LogWriterCommand[] = [promise(1, 5), sync(1, 5), promise(2, 5), sync(2, 5)];
 
 export function open(database: Database.Database): LogFile {
   return new LogFile(database, { ...identity, verify: true });

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
-import { entryContent } from '../../../core/protocol/wire/entry.js';
+import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
-import { applicationIds, migrateSchema } from '../../../node/storage/schema-migration.js';
+import { sqliteApplicationIds, migrateSchema } from '../../../node/storage/schema-migration.js';
 import { append, bytesOf, entries, entry, promise, corruptEntry, sync } from './entries.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1' };
@@ -15,7 +15,7 @@ function open(database = new Database(':memory:')): LogFile {
   return new LogFile(database, identity);
 }
 
-function statuses(results: LogResult[]): string[] {
+function statuses(results: LogWriterResult[]): string[] {
   return results.map(({ status }) => status);
 }
 
@@ -30,8 +30,8 @@ function slotCount(database: Database.Database): number {
 describe('LogFile', () => {
   afterEach(() => enableAllRules());
 
-  const started: LogCommand[] = [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))];
-  const table: { name: string; before?: LogCommand[]; command: LogCommand; status: string; last: number }[] =
+  const started: LogWriterCommand[] = [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))];
+  const table: { name: string; before?: LogWriterCommand[]; command: LogWriterCommand; status: string; last: number }[] =
     [
       { name: 'appends the next entries', command: append(1, 5, entries(5, 4, 5)), status: 'done', last: 5 },
       { name: 'rejects a gap', command: append(1, 5, entries(5, 5, 5)), status: 'refused', last: 3 },
@@ -243,7 +243,7 @@ describe('LogFile', () => {
     const runs = [other, run('a'), run('b'), run('c'), run('d'), run('a', 2), run('e')];
     log.commit([
       ...started,
-      ...runs.map((each): LogCommand => ({ type: 'peerRun', run: each })),
+      ...runs.map((each): LogWriterCommand => ({ type: 'peerRun', run: each })),
       { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack('a', 3)] }] },
       { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack('b', 1)] }] },
     ]);
@@ -254,7 +254,7 @@ describe('LogFile', () => {
 
   it('preserves the recorded boot counts of peers when migrating from an older schema', () => {
     const database = new Database(':memory:');
-    migrateSchema(database, applicationIds.log, logMigrations.slice(0, 1));
+    migrateSchema(database, sqliteApplicationIds.log, logMigrations.slice(0, 1));
     const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
     const sum = checksumOfFields([run.id, run.storeId, run.bootCount, run.runId]);
     database.exec(`INSERT INTO peer_runs VALUES ('w2', 'b', 3, 'r', ${sum})`);
@@ -277,7 +277,7 @@ describe('LogFile', () => {
     const log = new LogFile(database, { ...identity, maxPages: 40 });
     log.commit(started);
     const large = entry(5, 4, { value: 'x'.repeat(300_000) });
-    const commands: LogCommand[] = [
+    const commands: LogWriterCommand[] = [
       promise(1, 6),
       sync(1, 6, 2, entries(6, 3, 3)),
       promise(9, 1),
@@ -333,7 +333,7 @@ describe('LogFile', () => {
     ['contiguous-prefix', append(1, 5, entries(5, 6, 6)), []],
     ['no-truncation-in-synced-epoch', sync(1, 5, 1), []],
     ['delete-at-promise', { type: 'delete', partition: 1, recordEpoch: 4 }, []],
-  ] as [Parameters<typeof disableRule>[0], LogCommand, LogCommand[]][])(
+  ] as [Parameters<typeof disableRule>[0], LogWriterCommand, LogWriterCommand[]][])(
     'accepts an otherwise rejected command when the safety rule %s is disabled',
     (rule, command, before) => {
       const database = new Database(':memory:');
@@ -362,6 +362,6 @@ describe('LogFile', () => {
     log.commit([promise(1, 5), sync(1, 5, 0, [entry(5, 1, { key: 'k', value: '' })])]);
     const [read] = log.read(1, 1, 1e9);
     if (read === undefined) throw new Error('not there');
-    expect(entryContent(read)).toMatchObject({ kind: 'put', contentType: 'text/plain', created: true });
+    expect(decodeEntryContent(read)).toMatchObject({ kind: 'put', contentType: 'text/plain', created: true });
   });
 });

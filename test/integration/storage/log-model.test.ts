@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { entry } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
@@ -28,7 +28,7 @@ class Model {
     return fresh;
   }
 
-  run(command: LogCommand): boolean {
+  run(command: LogWriterCommand): boolean {
     if (!('partition' in command)) return true;
     const known = this.replicas.get(command.partition);
     if (command.type === 'trim' || command.type === 'loseLog' || command.type === 'delete') {
@@ -61,7 +61,7 @@ class Model {
   }
 
   private shrink(
-    command: LogCommand & { type: 'trim' | 'loseLog' | 'delete' },
+    command: LogWriterCommand & { type: 'trim' | 'loseLog' | 'delete' },
     replica: ModelReplica,
   ): boolean {
     if (command.type === 'trim') {
@@ -105,7 +105,7 @@ type Step = Parameters<
   Parameters<typeof fc.property<[typeof step extends fc.Arbitrary<infer S> ? S : never]>>[1]
 >[0];
 
-function commandOf(plan: Step, model: Model): LogCommand {
+function commandOf(plan: Step, model: Model): LogWriterCommand {
   const held = model.replicas.get(plan.partition);
   const end = held === undefined ? 0 : held.base + held.epochs.length;
   const epochNow = plan.newest ? Math.max(held?.synced ?? 0, held?.promised ?? 0, 1) : plan.epoch;
@@ -171,7 +171,7 @@ describe('LogFile against a model', () => {
         let log = new LogFile(file, options);
         const model = new Model();
         for (const { steps, then } of transactions) {
-          const commands: LogCommand[] = [];
+          const commands: LogWriterCommand[] = [];
           const expected: string[] = [];
           for (const plan of steps) {
             const command = commandOf(plan, model);
@@ -203,11 +203,11 @@ describe('LogFile against a model', () => {
   });
 
   /** Commits the commands followed by an entry that does not fit. The whole transaction must roll back. */
-  function withFullDisk(log: LogFile, commands: LogCommand[]): void {
+  function withFullDisk(log: LogFile, commands: LogWriterCommand[]): void {
     const pages = log.database.pragma('page_count', { simple: true }) as number;
     log.database.pragma(`max_page_count = ${pages + 20}`);
     const large = entry(9, 1, { value: 'x'.repeat(200_000) });
-    const filler: LogCommand[] = [
+    const filler: LogWriterCommand[] = [
       { type: 'sync', partition: 9, epoch: 9, cutTo: 0, epochStarts: [], entries: [large], snapshot: null },
     ];
     const results = log.commit([...commands, ...filler]);

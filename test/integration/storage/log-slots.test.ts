@@ -2,7 +2,7 @@ import path from 'node:path';
 import { statSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import type { LogCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
 import { BlockBuilder, readBlockHeader } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { LogRecordReader } from '../../../node/storage/log/log-record-reader.js';
@@ -163,7 +163,7 @@ describe('block storage in the replication log file', () => {
   it.each([
     ['a large entry', append(2, 5, [entryOfSize(26, 100_000)])],
     ['an invalid entry', { type: 'ring', version: 1, bytes: new Uint8Array(100_000) }],
-  ] as [string, LogCommand][])(
+  ] as [string, LogWriterCommand][])(
     'leaves the stored blocks unchanged when there is no space for %s',
     (_title, tooMuch) => {
       const database = new Database(':memory:');

@@ -4,7 +4,7 @@ import type Database from 'better-sqlite3';
 import { defaultLimits } from '../../../core/limits.js';
 import { setUint32 } from '../../../core/protocol/wire/big-endian.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import { latestFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat } from '../../../core/ring/data-format.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
@@ -18,7 +18,7 @@ import { createTempDirectory, open, removeTempDirectory } from './temp-directory
 
 const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
 
-const nextFormat = latestFormat() + 1;
+const nextFormat = latestDataFormat() + 1;
 const latest = (migrations: readonly Migration[]) => migrations.at(-1)?.number ?? 0;
 const [logSchema, tableSchema] = [latest(logMigrations), latest(tableMigrations)];
 
@@ -91,7 +91,7 @@ describe('a log entry in a new data format', () => {
     closeBoth();
     const content = () => ({ ...directoryDigests(directory), 'lock.db': '' });
     const before = content();
-    await expect(open(directory)).rejects.toMatchObject({ name: 'ForeignStoreError' });
+    await expect(open(directory)).rejects.toMatchObject({ name: 'StoreIdentityMismatchError' });
     expect(content()).toEqual(before);
   });
 

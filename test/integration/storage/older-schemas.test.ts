@@ -7,7 +7,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { quarantineLocalStore } from '../../../node/storage/open-local-store.js';
 import { quarantinedFilePath } from '../../../node/storage/quarantine.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { TableScrub } from '../../../node/storage/table/table-scrub.js';
+import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { unquarantine } from '../../../node/storage/unquarantine.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { entry } from './entries.js';
@@ -41,7 +41,7 @@ describe('a log file from an earlier release', () => {
   it('in data format 1 is rejected as unsupported, not as corrupt, when its table file is missing', async () => {
     await createOldStore(directory, format1);
     rmSync(path.join(directory, 'table.db'));
-    await expect(open(directory)).rejects.toMatchObject({ name: 'ForeignStoreError' });
+    await expect(open(directory)).rejects.toMatchObject({ name: 'StoreIdentityMismatchError' });
   });
 
   it('in data format 1 cannot be restored from quarantine', async () => {
@@ -111,7 +111,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
     );
     const table = new TableFile(database, options);
     expect(() => seqOf(table, 1)).toThrow('corrupt');
-    const scrub = new TableScrub(database);
+    const scrub = new TableScrubber(database);
     const corrupt = new Set<number | null>();
     while (scrub.rounds === 0) for (const partition of scrub.step(100)) corrupt.add(partition);
     expect([...corrupt]).toEqual([1]);

@@ -4,7 +4,7 @@ import path from 'node:path';
 import type Database from 'better-sqlite3';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
-import { encodeStoreRow } from '../../../node/storage/log/log-columns.js';
+import { encodeStoreMetadataRow } from '../../../node/storage/log/log-columns.js';
 import { parseIdempotencyBlock } from '../../../node/storage/table/idempotency-blocks.js';
 import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
 import { buildRing } from '../../support/ring-builder.js';
@@ -30,7 +30,7 @@ export async function createOldStore(target: string, state: OldLog): Promise<voi
   if (!state.hasOwnerTables) database.exec('DROP TABLE owner; DROP TABLE runs');
   if (state.ringFormat !== null) {
     const ring = encodeRing({ ...buildRing(1, 1, 'a'), formatVersion: state.ringFormat });
-    const columns = encodeStoreRow({ ...log.store, ringVersion: 1, ring });
+    const columns = encodeStoreMetadataRow({ ...log.store, ringVersion: 1, ring });
     database.prepare('REPLACE INTO store VALUES (1, ?, ?, ?, ?, ?, ?, ?, ?)').run(...columns);
   }
   if (!state.isKilled) log.close();

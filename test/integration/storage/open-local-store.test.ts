@@ -140,7 +140,7 @@ describe('openStore', () => {
   it('rejects the files of another cluster', async () => {
     await (await open(directory)).close();
     await expect(open(directory, { clusterId: 'other' })).rejects.toMatchObject({
-      name: 'ForeignStoreError',
+      name: 'StoreIdentityMismatchError',
     });
     await (await open(directory)).close();
   });

@@ -11,7 +11,7 @@ import { expect, it } from '@jest/globals';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { copyRecoveryPoint } from '../../../backup/read/copy-recovery-point.js';
-import { PvcTarget, inheritedClusterKeys } from '../../../backup/targets/pvc-target.js';
+import { PvcTarget, loadClusterKeysFromEnv } from '../../../backup/targets/pvc-target.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { generateClusterKey } from '../../../platform/stream/cluster-keys.js';
 import { textOf } from './entries.js';
@@ -40,7 +40,7 @@ it('a test restore copies a backup from a PVC to a local directory', async () =>
     const claim = { name: 'nightly', folder: '/', host: '127.0.0.1', port };
     const copy = path.join(source.directory, 'copy');
     const backup = path.basename(source.backupDirectory);
-    const catalog = await BackupCatalog.open(new PvcTarget(claim, inheritedClusterKeys(env)));
+    const catalog = await BackupCatalog.open(new PvcTarget(claim, loadClusterKeysFromEnv(env)));
     await copyRecoveryPoint(catalog, { store: 'c', backup }, new DirectoryTarget(copy));
     const reader = await BackupReader.open(
       new DirectoryTarget(copy),

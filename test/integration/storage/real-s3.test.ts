@@ -4,7 +4,7 @@ import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { listBackups } from '../../support/backup-listing.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
-import { putAndVerify, type BackupTarget } from '../../../backup/targets/target.js';
+import { uploadAndVerifyFile, type BackupTarget } from '../../../backup/targets/target.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { startVersityGateway, type VersityGateway } from '../../support/versity-gateway.js';
 import { BackupHarness } from './backup-harness.js';
@@ -80,7 +80,7 @@ describeWith('versitygw')('versitygw', () => {
   it('an upload to a real S3-compatible server fails quickly with a wrong secret key', async () => {
     process.env.AWS_SECRET_ACCESS_KEY = 'another';
     const outsider = await open();
-    await expect(putAndVerify(outsider, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(uploadAndVerifyFile(outsider, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
     process.env.AWS_SECRET_ACCESS_KEY = secrets.secretKey;
   });
 });

@@ -1,14 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { latestFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat } from '../../../core/ring/data-format.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
-import { currentEntriesView, logMigrations } from '../../../node/storage/log/log-schema.js';
+import { logEntriesSqlView, logMigrations } from '../../../node/storage/log/log-schema.js';
 import {
-  applicationIds,
+  sqliteApplicationIds,
   migrateSchema,
   migrateForDataFormat,
-  refreshView,
+  recreateViewIfChanged,
 } from '../../../node/storage/schema-migration.js';
 import { tableMigrations } from '../../../node/storage/table/table-schema.js';
 
@@ -24,8 +24,8 @@ function schemaOf(database: Database.Database): string {
 }
 
 describe.each([
-  ['log', applicationIds.log, logMigrations, [currentEntriesView]],
-  ['table', applicationIds.table, tableMigrations, []],
+  ['log', sqliteApplicationIds.log, logMigrations, [logEntriesSqlView]],
+  ['table', sqliteApplicationIds.table, tableMigrations, []],
 ] as const)('%s schema', (name, applicationId, migrations, views) => {
   const first = migrations[0]?.number ?? 0;
   const last = first + migrations.length - 1;
@@ -33,8 +33,8 @@ describe.each([
   it('the database schema matches the checked-in reference schema', () => {
     const database = new Database(':memory:');
     migrateSchema(database, applicationId, migrations);
-    migrateForDataFormat(latestFormat(), database, migrations);
-    for (const view of views) refreshView(database, view);
+    migrateForDataFormat(latestDataFormat(), database, migrations);
+    for (const view of views) recreateViewIfChanged(database, view);
     const golden = new URL(`../../../../test/integration/storage/golden/${name}-schema.sql`, import.meta.url);
     if (rewrite) writeFileSync(golden, schemaOf(database));
     expect(schemaOf(database)).toBe(readFileSync(golden, 'utf8'));
@@ -76,9 +76,9 @@ describe.each([
   });
 });
 
-describe('refreshView for SQL views', () => {
+describe('recreateViewIfChanged for SQL views', () => {
   const bring = (database: Database.Database, sql: string) =>
-    refreshView(database, { name: 'shown', sql: `CREATE VIEW shown AS ${sql}` });
+    recreateViewIfChanged(database, { name: 'shown', sql: `CREATE VIEW shown AS ${sql}` });
   const shown = (database: Database.Database) => database.prepare('SELECT * FROM shown').pluck().all();
 
   it('recreates a view whose definition differs', () => {

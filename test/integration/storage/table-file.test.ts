@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
-import { entryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
 import { TableFile, type TableFileOptions } from '../../../node/storage/table/table-file.js';
 import { bytesOf, entries, entry, textOf } from './entries.js';
 
@@ -98,7 +98,7 @@ describe('TableFile', () => {
           batched.apply([{ partition: 1, entries: log.slice(at, at + size) }]);
           at += size;
         }
-        const keyed = log.map(entryContent).filter(({ idempotencyKey }) => idempotencyKey !== '');
+        const keyed = log.map(decodeEntryContent).filter(({ idempotencyKey }) => idempotencyKey !== '');
         const versionsIn = ({ database }: TableFile) =>
           database.prepare('SELECT version FROM remembered_replies').pluck().all();
         const required = keyed
@@ -116,7 +116,7 @@ describe('TableFile', () => {
   it('checks whether a key exists using only the index', () => {
     const table = open();
     const first = entry(5, 1);
-    const { key } = entryContent(first);
+    const { key } = decodeEntryContent(first);
     expect(table.has(1, key)).toBe(false);
     table.apply([{ partition: 1, entries: [first] }]);
     expect(table.has(1, key)).toBe(true);

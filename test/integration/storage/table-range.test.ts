@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
-import type { RangeRead } from '../../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead } from '../../../core/protocol/messages/range-read.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { bytesOf, entry } from './entries.js';
 
@@ -31,7 +31,7 @@ it('a range read of the table returns the same rows whether partitions are read 
   fc.assert(
     fc.property(fc.array(write, { maxLength: 20 }), range, (writes, { start, end, ...form }) => {
       const table = tableOf(writes);
-      const read: RangeRead = {
+      const read: PartitionRangeRead = {
         range: { start: bytesOf(start), end: end === null ? null : bytesOf(end) },
         ...{ ...form, wanted: 'keys', bytesMax: 1, consistency: 'eventual' },
       };

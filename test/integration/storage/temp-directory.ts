@@ -1,11 +1,11 @@
 /** Creates a temporary data directory for each test, and wraps the local store's callbacks in promises. */
-import { oldestFormat } from '../../../core/ring/data-format.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defaultLimits } from '../../../core/limits.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
 import {
   openLocalStore,
   type OpenLocalStoreOptions,
@@ -53,11 +53,11 @@ export function open(directory: string, changes: Partial<OpenLocalStoreOptions> 
   return openLocalStore(directory, storeOptions(changes));
 }
 
-export function submit(store: LocalStore, commands: LogCommand[]): Promise<LogResult[]> {
+export function submit(store: LocalStore, commands: LogWriterCommand[]): Promise<LogWriterResult[]> {
   return new Promise((resolve) => store.log.submit(commands, resolve));
 }
 
-export async function submitDone(store: LocalStore, commands: LogCommand[]): Promise<void> {
+export async function submitDone(store: LocalStore, commands: LogWriterCommand[]): Promise<void> {
   for (const result of await submit(store, commands)) {
     if (result.status !== 'done') throw new Error(JSON.stringify(result));
   }
@@ -73,7 +73,7 @@ export function read(
 }
 
 export function apply(store: LocalStore, partition: number, entries: Entry[]): Promise<'applied' | 'full'> {
-  return new Promise((resolve) => store.table.apply([{ partition, entries }], oldestFormat, resolve));
+  return new Promise((resolve) => store.table.apply([{ partition, entries }], oldestDataFormat, resolve));
 }
 
 export function checkpoint(store: LocalStore): Promise<{ partition: number; seq: number }[]> {

@@ -4,7 +4,7 @@
  * act on them.
  */
 import { present } from '../present.js';
-import { entryContent, type Entry } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/entry.js';
 import type { EpochStart } from '../../../core/protocol/messages/log-command.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import {
@@ -156,7 +156,7 @@ export class ProtocolInvariants {
       const known = canonicalLog.entries.get(key);
       const checksum = checksumOf(entry);
       if (known === undefined) {
-        canonicalLog.entries.set(key, { checksum, idempotencyKey: entryContent(entry).idempotencyKey });
+        canonicalLog.entries.set(key, { checksum, idempotencyKey: decodeEntryContent(entry).idempotencyKey });
       } else if (known.checksum !== checksum) {
         fail(`${name}: two different entries ${key}`);
       }

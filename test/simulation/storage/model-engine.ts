@@ -7,19 +7,19 @@ import { AssertionError } from '../../../core/assert.js';
 import type { Limits } from '../../../core/limits.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type {
-  LogCommand,
-  LogResult,
+  LogWriterCommand,
+  LogWriterResult,
   RecoveredReplica,
   RecoveredLocalStore,
 } from '../../../core/protocol/messages/log-command.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
-import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
+import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { Random } from '../random.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
-import type { LogReplica } from '../../../node/storage/log/log-commands.js';
+import type { ReplicaLogState } from '../../../node/storage/log/log-commands.js';
 import { ModelLog } from './model-log.js';
 import { readModelRange } from './model-range.js';
 import { valueText } from './value-text.js';
@@ -79,7 +79,7 @@ export class ModelEngine implements StorageEngine {
     private readonly newStoreId: () => string,
   ) {}
 
-  execute(commands: LogCommand[]): LogResult[] {
+  execute(commands: LogWriterCommand[]): LogWriterResult[] {
     return this.openLog().commit(commands);
   }
 
@@ -95,7 +95,7 @@ export class ModelEngine implements StorageEngine {
     return { version: { epoch, seq }, contentType, value: value.slice() };
   }
 
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     const found = this.table.partitions.get(partition);
     return readModelRange(found?.rows ?? new Map(), found?.appliedSeq ?? 0, read);
   }
@@ -109,7 +109,7 @@ export class ModelEngine implements StorageEngine {
   }
 
   getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null {
-    const reply = this.table.partitions.get(partition)?.replies.get(recordIdScope(recordId));
+    const reply = this.table.partitions.get(partition)?.replies.get(idempotencyLookupId(recordId));
     if (reply === undefined) return null;
     const { idempotencyKey, version, created, kind, digest, result } = reply;
     const found = { idempotencyKey, version: { ...version }, created, kind, digest };
@@ -209,7 +209,7 @@ export class ModelEngine implements StorageEngine {
   }
 
   /** Recovers a partition. Returns the reason to quarantine the local store, or '' if there is none. */
-  private recoverPartition(log: ModelLog, replica: LogReplica): string {
+  private recoverPartition(log: ModelLog, replica: ReplicaLogState): string {
     const { partition, snapshotNumber } = replica;
     if (replica.syncedEpoch === 0) {
       const left = this.table.partitions.get(partition);
@@ -259,7 +259,7 @@ export class ModelEngine implements StorageEngine {
     };
   }
 
-  private recoveredReplica(replica: LogReplica): RecoveredReplica {
+  private recoveredReplica(replica: ReplicaLogState): RecoveredReplica {
     const { partition } = replica;
     const inTable = this.table.partitions.get(partition)?.appliedSeq ?? 0;
     const [appliedSeq, leftSeq] = replica.lostLog ? [0, inTable] : [inTable, 0];

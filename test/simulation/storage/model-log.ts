@@ -5,24 +5,24 @@
  */
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type {
-  LogCommand,
-  LogResult,
-  PeerBoot,
+  LogWriterCommand,
+  LogWriterResult,
+  PeerBootRecord,
   BootRecord,
 } from '../../../core/protocol/messages/log-command.js';
 import { PeerBootHistory } from '../../../core/replication/state/peer-boot-history.js';
-import { maxRecordedBoots } from '../../../node/storage/log/log-tables.js';
+import { maxBootHistoryEntries } from '../../../node/storage/log/log-tables.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import {
   executeLogCommand,
-  type LogReplica,
+  type ReplicaLogState,
   type LogTransaction,
 } from '../../../node/storage/log/log-commands.js';
 import type { ReplicaRow } from '../../../node/storage/log/log-columns.js';
 import { EntryIndex } from '../../../node/storage/log/entry-index.js';
 
 interface StoredReplica {
-  row: LogReplica;
+  row: ReplicaLogState;
   entries: Map<number, Entry>;
 }
 
@@ -41,7 +41,7 @@ export class ModelLog implements LogTransaction {
 
   constructor(readonly storeId: string) {}
 
-  commit(commands: LogCommand[]): LogResult[] {
+  commit(commands: LogWriterCommand[]): LogWriterResult[] {
     if (commands.some(({ type }) => type === 'append' || type === 'promise' || type === 'sync'))
       this.position += 1;
     return commands.map((command) => executeLogCommand(command, this));
@@ -51,7 +51,7 @@ export class ModelLog implements LogTransaction {
     this.worker = worker;
     this.bootCount += 1;
     this.runs = [...this.runs, { bootCount: this.bootCount, runId, startPosition: this.position }].slice(
-      -maxRecordedBoots,
+      -maxBootHistoryEntries,
     );
   }
 
@@ -102,12 +102,12 @@ export class ModelLog implements LogTransaction {
     }
   }
 
-  replica(partition: number): LogReplica | undefined {
+  replica(partition: number): ReplicaLogState | undefined {
     return this.stored.get(partition)?.row;
   }
 
-  create(partition: number): LogReplica {
-    const row: LogReplica = {
+  create(partition: number): ReplicaLogState {
+    const row: ReplicaLogState = {
       partition,
       promisedEpoch: 0,
       syncedEpoch: 0,
@@ -124,11 +124,11 @@ export class ModelLog implements LogTransaction {
     return row;
   }
 
-  change(replica: LogReplica, fields: Partial<ReplicaRow>): void {
+  change(replica: ReplicaLogState, fields: Partial<ReplicaRow>): void {
     Object.assign(replica, structuredClone(fields));
   }
 
-  append(replica: LogReplica, entries: readonly Entry[]): void {
+  append(replica: ReplicaLogState, entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.seq > replica.index.lastSeq + 1) replica.index.skipTo(entry.seq - 1);
       replica.index.push((this.nextId += 1));
@@ -136,26 +136,26 @@ export class ModelLog implements LogTransaction {
     }
   }
 
-  truncateAfter(replica: LogReplica, seq: number): void {
+  truncateAfter(replica: ReplicaLogState, seq: number): void {
     const entries = this.entriesOf(replica);
     for (let gone = replica.index.lastSeq; gone > seq; gone -= 1) entries.delete(gone);
     replica.index.truncateAfter(seq);
   }
 
-  trimThrough(replica: LogReplica, seq: number): void {
+  trimThrough(replica: ReplicaLogState, seq: number): void {
     const entries = this.entriesOf(replica);
     for (let gone = replica.baseSeq + 1; gone <= seq; gone += 1) entries.delete(gone);
     replica.index.removeThrough(seq);
     replica.baseSeq = seq;
   }
 
-  reset(replica: LogReplica, afterSeq: number): void {
+  reset(replica: ReplicaLogState, afterSeq: number): void {
     this.entriesOf(replica).clear();
     replica.index = new EntryIndex(afterSeq);
     replica.baseSeq = afterSeq;
   }
 
-  erase(replica: LogReplica): void {
+  erase(replica: ReplicaLogState): void {
     this.stored.delete(replica.partition);
   }
 
@@ -173,11 +173,11 @@ export class ModelLog implements LogTransaction {
     this.deploymentId = deploymentId;
   }
 
-  savePeerBoot(run: PeerBoot): void {
+  savePeerBoot(run: PeerBootRecord): void {
     this.peerBoots.remember(run);
   }
 
-  private entriesOf(replica: LogReplica): Map<number, Entry> {
+  private entriesOf(replica: ReplicaLogState): Map<number, Entry> {
     const stored = this.stored.get(replica.partition);
     if (stored === undefined) throw new Error('a replica must exist to be modified');
     return stored.entries;

@@ -4,9 +4,9 @@
  * cache.
  */
 import { present } from '../present.js';
-import { entryChanges, entryResult } from '../../../core/protocol/wire/entry-changes.js';
-import { entryContent, isMultiKeyEntry, type Entry } from '../../../core/protocol/wire/entry.js';
-import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
+import { decodeLogEntryChanges, readEntryTransactionResult } from '../../../core/protocol/wire/entry-changes.js';
+import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type { Limits } from '../../../core/limits.js';
 import {
   boolean,
@@ -15,7 +15,7 @@ import {
   encode,
   list,
   optional,
-  positionCodec,
+  safeIntegerCodec,
   struct,
   ascii,
   u32,
@@ -59,12 +59,12 @@ export interface ModelTableState {
 }
 
 const packedCodec = struct({
-  logTime: positionCodec,
+  logTime: safeIntegerCodec,
   rows: list(
     struct({
       key: bytes(4_096),
-      epoch: positionCodec,
-      seq: positionCodec,
+      epoch: safeIntegerCodec,
+      seq: safeIntegerCodec,
       contentType: ascii(255),
       value: bytes(24 * 1024 * 1024),
       corrupt: boolean,
@@ -74,13 +74,13 @@ const packedCodec = struct({
   replies: list(
     struct({
       idempotencyKey: ascii(255),
-      epoch: positionCodec,
-      seq: positionCodec,
+      epoch: safeIntegerCodec,
+      seq: safeIntegerCodec,
       created: boolean,
       isPut: boolean,
       digest: u32,
       result: optional(bytes(65_536)),
-      logTime: positionCodec,
+      logTime: safeIntegerCodec,
     }),
     1_000_000,
   ),
@@ -130,8 +130,8 @@ export function partitionOfTable(state: ModelTableState, partition: number): Mod
 }
 
 export function applyEntry(partition: ModelTablePartition, entry: Entry, limits: Limits): void {
-  const content = entryContent(entry);
-  for (const { kind, key, contentType, value } of entryChanges(entry)) {
+  const content = decodeEntryContent(entry);
+  for (const { kind, key, contentType, value } of decodeLogEntryChanges(entry)) {
     const { epoch, seq } = entry;
     if (kind === 'delete') partition.rows.delete(keyText(key));
     else partition.rows.set(keyText(key), { key, epoch, seq, contentType, value, corrupt: false });
@@ -139,15 +139,15 @@ export function applyEntry(partition: ModelTablePartition, entry: Entry, limits:
   partition.appliedSeq = entry.seq;
   partition.logTime = content.logTime;
   if (content.idempotencyKey !== '') {
-    partition.replies.delete(recordIdScope(content.idempotencyKey));
-    partition.replies.set(recordIdScope(content.idempotencyKey), {
+    partition.replies.delete(idempotencyLookupId(content.idempotencyKey));
+    partition.replies.set(idempotencyLookupId(content.idempotencyKey), {
       idempotencyKey: content.idempotencyKey,
       version: content.version,
       created: content.created,
       kind: content.kind === 'delete' ? 'delete' : 'put',
       digest: content.digest,
       logTime: content.logTime,
-      ...(isMultiKeyEntry(entry) ? { result: keyText(entryResult(entry)) } : {}),
+      ...(isMultiKeyEntry(entry) ? { result: keyText(readEntryTransactionResult(entry)) } : {}),
     });
   }
   prune(partition, content.logTime, limits);
@@ -217,7 +217,7 @@ export function stageChunk(partition: ModelTablePartition, chunk: StagedChunk): 
     for (const row of packed.rows) stage.rows.set(keyText(row.key), row);
     for (const { epoch, seq, isPut, result, ...reply } of packed.replies) {
       const kind = isPut ? 'put' : 'delete';
-      stage.replies.set(recordIdScope(reply.idempotencyKey), {
+      stage.replies.set(idempotencyLookupId(reply.idempotencyKey), {
         ...reply,
         kind,
         version: { epoch, seq },

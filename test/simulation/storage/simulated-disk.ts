@@ -1,14 +1,14 @@
 /**
- * The disk of one worker: a storage engine behind the `Log` and `Table` ports, with simulated latency and
+ * The disk of one worker: a storage engine behind the `ReplicationLogStore` and `KeyValueTable` ports, with simulated latency and
  * disk faults. It outlives the processes that use it.
  *
  * Commits run one at a time, each including all waiting commands (group commit). At a crash, the commit in
  * flight is applied either fully or not at all.
  */
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
-import type { Log, Table } from '../../../node/ports.js';
+import type { ReplicationLogStore, KeyValueTable } from '../../../node/ports.js';
 import type { Coverage } from '../coverage.js';
 import type { SimulatedProcess } from '../machine.js';
 import type { Random } from '../random.js';
@@ -28,8 +28,8 @@ export interface DiskProfile {
 }
 
 interface Submission {
-  commands: LogCommand[];
-  done: (results: LogResult[]) => void;
+  commands: LogWriterCommand[];
+  done: (results: LogWriterResult[]) => void;
 }
 
 /** The size that an unlimited disk reports. */
@@ -38,7 +38,7 @@ const plentyBytes = 1e9;
 const lowSpace = 0.04;
 
 /** Called after each durable commit. */
-export type DiskObserver = (commands: LogCommand[], results: LogResult[]) => void;
+export type DiskObserver = (commands: LogWriterCommand[], results: LogWriterResult[]) => void;
 
 export class SimulatedDisk {
   full = false;
@@ -109,8 +109,8 @@ export class SimulatedDisk {
     if (lost !== null) this.coverage.count(`unsynced table writes ${lost}`);
   }
 
-  /** Returns the `Log` port. A commit error calls `onFailure`, which must terminate the process. */
-  log(process: SimulatedProcess, onFailure: () => void): Log {
+  /** Returns the `ReplicationLogStore` port. A commit error calls `onFailure`, which must terminate the process. */
+  log(process: SimulatedProcess, onFailure: () => void): ReplicationLogStore {
     const { engine } = this;
     return {
       get position() {
@@ -130,7 +130,7 @@ export class SimulatedDisk {
     };
   }
 
-  table(process: SimulatedProcess): Table {
+  table(process: SimulatedProcess): KeyValueTable {
     const { engine } = this;
     // A single thread runs all table operations in order.
     const later = (label: string, run: () => void) => {
@@ -216,7 +216,7 @@ export class SimulatedDisk {
     });
   }
 
-  private execute(submissions: Submission[]): LogResult[] {
+  private execute(submissions: Submission[]): LogWriterResult[] {
     const commands = submissions.flatMap((submission) => submission.commands);
     const results = this.engine.execute(commands);
     this.onCommit(commands, results);

@@ -6,12 +6,12 @@ import Database from 'better-sqlite3';
 import { assert } from '../../../core/assert.js';
 import type { Limits } from '../../../core/limits.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogCommand, LogResult } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
-import { DataLossError, ForeignStoreError } from '../../../node/storage/storage-error.js';
+import { DataLossError, StoreIdentityMismatchError } from '../../../node/storage/storage-error.js';
 import { recoverLocalStore, type WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { PartitionSnapshotReader } from '../../../node/storage/table/partition-snapshot.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
@@ -71,7 +71,7 @@ export class SqliteEngine implements StorageEngine {
     return this.log?.position ?? 0;
   }
 
-  execute(commands: LogCommand[]): LogResult[] {
+  execute(commands: LogWriterCommand[]): LogWriterResult[] {
     return this.openLog().commit(commands);
   }
 
@@ -83,7 +83,7 @@ export class SqliteEngine implements StorageEngine {
     return this.openTable().get(partition, key);
   }
 
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt' {
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return this.openTable().readRange(partition, read);
   }
 
@@ -159,7 +159,7 @@ export class SqliteEngine implements StorageEngine {
       this.markSynced();
       return { status: 'open', store };
     } catch (error) {
-      if (error instanceof ForeignStoreError) return { status: 'foreign', reason: error.message };
+      if (error instanceof StoreIdentityMismatchError) return { status: 'foreign', reason: error.message };
       if (!(error instanceof DataLossError)) throw error;
       return { status: 'lostData', reason: error.message };
     }

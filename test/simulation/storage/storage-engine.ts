@@ -6,12 +6,12 @@
 import type { Entry } from '../../../core/protocol/wire/entry.js';
 import type {
   EpochStart,
-  LogCommand,
-  LogResult,
+  LogWriterCommand,
+  LogWriterResult,
   RecoveredLocalStore,
 } from '../../../core/protocol/messages/log-command.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { Random } from '../random.js';
@@ -66,16 +66,16 @@ export type StorageImage = unknown;
 export interface StorageEngine {
   /** The ID of the local store in the files; '' if there is none. */
   readonly storeId: string;
-  /** See `Log.position`. */
+  /** See `ReplicationLogStore.position`. */
   readonly position: number;
   /** Runs one log transaction, which is durable on return. */
-  execute(commands: LogCommand[]): LogResult[];
+  execute(commands: LogWriterCommand[]): LogWriterResult[];
   readLog(partition: number, fromSeq: number, bytesMax: number): Entry[];
 
   get(partition: number, key: Uint8Array): Row | null | 'corrupt';
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
-  readRange(partition: number, read: RangeRead): TableRange | 'corrupt';
+  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt';
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null;
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;
   checkpoint(): AppliedPosition[];

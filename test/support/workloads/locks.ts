@@ -1,5 +1,5 @@
 /** The lock workload, and the recording of work that is done under a lock or a job claim. */
-import { checkIntervalMs } from '../../../client/src/recipes/keepalive-timing.js';
+import { expiryCheckIntervalMs } from '../../../client/src/recipes/keepalive-timing.js';
 import { withLock } from '../../../client/src/index.js';
 import type { Actor } from './actor.js';
 import { parseVersion, type Hold } from './history.js';
@@ -27,7 +27,7 @@ export async function workUnder(
   { key, token, ttl, signal }: { key: string; token: string; ttl: number; signal: AbortSignal },
 ): Promise<Hold | undefined> {
   if (signal.aborted) return undefined;
-  const noticeMs = timerTolerance * checkIntervalMs(1_000 * ttl);
+  const noticeMs = timerTolerance * expiryCheckIntervalMs(1_000 * ttl);
   const hold = {
     key,
     holder: actor.name,

@@ -2,7 +2,7 @@
 import { renew } from '../../../client/src/index.js';
 import {
   requestJson,
-  unwrapCollection,
+  asHttpCollection,
   buildRequestTarget,
 } from '../../../client/src/transport/json-request.js';
 import { rowOf, type Actor } from './actor.js';
@@ -44,7 +44,7 @@ function update(actor: Actor, key: string): Promise<unknown> {
 export async function readExpiry(actor: Actor, prefix: string): Promise<void> {
   const start = actor.now();
   const target = buildRequestTarget('/v1/keys', { prefix, values: 'true', includeTtl: 'true' });
-  const page = await requestJson<ExpiryPage>(unwrapCollection(actor.kv), {
+  const page = await requestJson<ExpiryPage>(asHttpCollection(actor.kv), {
     method: 'GET',
     target,
     field: 'keys',

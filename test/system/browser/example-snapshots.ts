@@ -2,14 +2,14 @@
 import type {
   ClusterSnapshot,
   EventSnapshot,
-  LatencySlot,
+  LatencyTimeSlot,
   PartitionSnapshot,
   PartitionState,
   WorkerSnapshot,
   WorkerState,
 } from '../../../core/status-snapshot/cluster-snapshot.js';
-import { slotMs, slotsMax } from '../../../core/status-snapshot/latency-history.js';
-import { formatPartition } from '../../../core/status-snapshot/partition-encoding.js';
+import { latencySlotMs, maxLatencySlots } from '../../../core/status-snapshot/latency-history.js';
+import { encodePartitionSnapshot } from '../../../core/status-snapshot/partition-encoding.js';
 
 interface Cluster {
   workers: number;
@@ -70,13 +70,13 @@ function workerOf(
   };
 }
 
-function slotsUntil(at: number): LatencySlot[] {
-  const latest = Math.floor(at / slotMs);
-  return Array.from({ length: slotsMax }, (_, index) => {
+function slotsUntil(at: number): LatencyTimeSlot[] {
+  const latest = Math.floor(at / latencySlotMs);
+  return Array.from({ length: maxLatencySlots }, (_, index) => {
     const wave = 1 + Math.sin(index / 7) / 2;
     const failed = index === 80 ? 40 : 0;
     return {
-      slot: latest - slotsMax + 1 + index,
+      slot: latest - maxLatencySlots + 1 + index,
       writes: Math.round(900 * wave),
       failed,
       p50: 2 * wave,
@@ -132,12 +132,12 @@ export function buildSnapshot(cluster: Cluster, at = Date.now()): ClusterSnapsho
     },
     workers,
     ages: workers.map(({ state }, index) => (state === 'unreachable' ? 13_000 : 100 * (index % 9))),
-    partitions: partitions.map(formatPartition),
+    partitions: partitions.map(encodePartitionSnapshot),
     works: away.map(({ id: worker, replicas: many }) => ({
       kind: 'absence',
       ...{ worker, partitions: many, done: 0, lagEntries: 0, elapsedMs: 11_000, remainingMs: 49_000 },
     })),
-    latency: { slotMs, slotsMax, slots: cluster.partitions === 0 ? [] : slotsUntil(at) },
+    latency: { slotMs: latencySlotMs, slotsMax: maxLatencySlots, slots: cluster.partitions === 0 ? [] : slotsUntil(at) },
     events: eventsUntil(at),
     at,
   };

@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
-import { compileFilePolicy } from '../../../platform/access/compiled-policy.js';
+import { compileAccessFilePolicy } from '../../../platform/access/compiled-policy.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { stopUiProcesses, startUi } from '../cli/ui-session.js';
@@ -36,7 +36,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
   let url = '';
   beforeAll(async () => {
     browser = await launchChromium();
-    gate.adopt(compileFilePolicy(grants));
+    gate.adopt(compileAccessFilePolicy(grants));
     const certificate = new ServerCertificate(certificates.files, null);
     certificate.read();
     api = await new RunningApi(
@@ -109,7 +109,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
     const field = page.getByLabel('Value', { exact: true });
     await field.fill('a long text');
     const next = generateToken();
-    gate.adopt(compileFilePolicy([grantOf('shop', next, ['read', 'write'])]));
+    gate.adopt(compileAccessFilePolicy([grantOf('shop', next, ['read', 'write'])]));
     try {
       await button(page, 'Save').click();
       await page.getByText('The token is invalid').waitFor();
@@ -117,7 +117,7 @@ describeWith('chromium')('the data browser with TLS required and access control 
       await button(page, 'Save').click();
       await shown(page).getByText('a long text').waitFor();
     } finally {
-      gate.adopt(compileFilePolicy(grants));
+      gate.adopt(compileAccessFilePolicy(grants));
     }
   });
 

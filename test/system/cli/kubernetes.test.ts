@@ -8,7 +8,7 @@ import { connect } from '@kvorum/client';
 import {
   findCluster,
   podSelector,
-  withSelectionFlags,
+  appendClusterFlags,
 } from '../../../cli/connection/kubernetes/cluster-discovery.js';
 import { formatLabelSelector, workerSelector } from '../../../operator/kubernetes/objects/object-names.js';
 import { keyCases, runCase } from '../client/cases.js';
@@ -142,13 +142,13 @@ describe('the command line', () => {
 
   it('suggests follow-up commands that address the same cluster', () => {
     const options = { context: 'there', cluster: 'kv' };
-    expect(withSelectionFlags(options, 'kvorum status')).toBe(
+    expect(appendClusterFlags(options, 'kvorum status')).toBe(
       'kvorum --kube --context there --cluster kv status',
     );
-    expect(withSelectionFlags(options, 'kubectl describe pod x')).toBe(
+    expect(appendClusterFlags(options, 'kubectl describe pod x')).toBe(
       'kubectl --context there describe pod x',
     );
-    expect(withSelectionFlags(options, 'df -h')).toBe('df -h');
+    expect(appendClusterFlags(options, 'df -h')).toBe('df -h');
   });
 
   it('provides shell completion for kubectl', async () => {

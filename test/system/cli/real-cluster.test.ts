@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { bytes, claim, connect, deleteKeys, type Collection } from '@kvorum/client';
-import { packChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { encodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
 import { eventually, ProcessCluster } from '../process/cluster.js';
@@ -234,7 +234,7 @@ describe('the kvorum CLI with a real cluster', () => {
       const key = Buffer.from('session');
       const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('x') } as const;
       const changes = [key, expiryRecordKey(key)].map((each) => ({ ...change, key: each }));
-      logged.source.write(0, { kind: 'changes', value: packChanges(changes, new Uint8Array(0)) });
+      logged.source.write(0, { kind: 'changes', value: encodeLogEntryChanges(changes, new Uint8Array(0)) });
       logged.source.apply(0);
       logged.follow(0);
       await logged.takeRestorePoint();

@@ -3,10 +3,10 @@ import { describe, expect, it, jest } from '@jest/globals';
 import { LockLostError, withLock } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';
 import {
-  timingAfterFailure,
+  timingAfterFailedRenewal,
   startKeepaliveTiming,
-  remainingHoldMs,
-  nextCheckDelayMs,
+  remainingLockTimeMs,
+  nextExpiryCheckDelayMs,
 } from '../../../client/src/recipes/keepalive-timing.js';
 
 const since = { monotonicMs: 100, wallMs: 5_000 };
@@ -19,28 +19,28 @@ describe('the keepalive timing of a lock', () => {
   const timing = startKeepaliveTiming(since, 15_000);
 
   it('measures the TTL from when the request was sent, and treats the lock as expired 10% early', () => {
-    expect(remainingHoldMs(timing, after(0))).toBe(13_500);
-    expect(remainingHoldMs(timing, after(13_400))).toBe(100);
-    expect(remainingHoldMs(timing, after(14_000))).toBe(0);
+    expect(remainingLockTimeMs(timing, after(0))).toBe(13_500);
+    expect(remainingLockTimeMs(timing, after(13_400))).toBe(100);
+    expect(remainingLockTimeMs(timing, after(14_000))).toBe(0);
   });
 
   it('measures elapsed time by the monotonic or the wall clock, whichever has advanced further', () => {
-    expect(remainingHoldMs(timing, after(1_000, 13_400))).toBe(100);
-    expect(remainingHoldMs(timing, after(13_400, -60_000))).toBe(100);
+    expect(remainingLockTimeMs(timing, after(1_000, 13_400))).toBe(100);
+    expect(remainingLockTimeMs(timing, after(13_400, -60_000))).toBe(100);
   });
 
   it('renews after a third of the TTL, and retries soon after a failure', () => {
     expect(timing.renewAtMs).toBe(since.monotonicMs + 5_000);
-    expect(timingAfterFailure(timing, after(6_000)).renewAtMs).toBe(since.monotonicMs + 6_250);
-    expect(timingAfterFailure(startKeepaliveTiming(since, 300), after(200)).renewAtMs).toBe(
+    expect(timingAfterFailedRenewal(timing, after(6_000)).renewAtMs).toBe(since.monotonicMs + 6_250);
+    expect(timingAfterFailedRenewal(startKeepaliveTiming(since, 300), after(200)).renewAtMs).toBe(
       since.monotonicMs + 300,
     );
   });
 
   it('checks for expiry every second, or ten times per TTL if that is more often', () => {
-    expect(nextCheckDelayMs(timing, after(0))).toBe(1_000);
-    expect(nextCheckDelayMs(timing, after(13_400))).toBe(100);
-    expect(nextCheckDelayMs(startKeepaliveTiming(since, 2_000), after(0))).toBe(200);
+    expect(nextExpiryCheckDelayMs(timing, after(0))).toBe(1_000);
+    expect(nextExpiryCheckDelayMs(timing, after(13_400))).toBe(100);
+    expect(nextExpiryCheckDelayMs(startKeepaliveTiming(since, 2_000), after(0))).toBe(200);
   });
 });
 

@@ -2,10 +2,10 @@ import { describe, expect, it } from '@jest/globals';
 import {
   recordAttempt,
   decideRetry,
-  firstEndpoint,
-  nextEndpoint,
+  initialEndpointIndex,
+  failoverEndpointIndex,
   type CallState,
-  type RetryInput,
+  type RetryDecisionInput,
   type AttemptOutcome,
 } from '../../../client/src/transport/retry-policy.js';
 import { RetryBudget } from '../../../client/src/transport/retry-budget.js';
@@ -18,14 +18,14 @@ const write: CallState = {
   uncertain: false,
 };
 const read: CallState = { ...write, isWrite: false };
-const input: RetryInput = { remainingMs: 10_000, credit: 10, random: 0.5, mayRenewToken: false };
+const input: RetryDecisionInput = { remainingMs: 10_000, credit: 10, random: 0.5, mayRenewToken: false };
 
 function response(status: number, code: string, applied: 'nothing' | 'unknown' = 'nothing'): AttemptOutcome {
   return { type: 'answer', status, code, applied, retryAfterMs: 0 };
 }
 
 /** Returns the next step after a sequence of attempt outcomes. */
-function after(call: CallState, outcomes: AttemptOutcome[], known: Partial<RetryInput> = {}) {
+function after(call: CallState, outcomes: AttemptOutcome[], known: Partial<RetryDecisionInput> = {}) {
   const state = outcomes.reduce(recordAttempt, call);
   const last = outcomes.at(-1);
   if (last === undefined) throw new Error('no outcome');
@@ -149,9 +149,9 @@ describe('a client', () => {
   });
 
   it('starts at a random endpoint, and advances only once for concurrent failures', () => {
-    expect([0, 0.4, 0.99].map((chance) => firstEndpoint(3, chance))).toEqual([0, 1, 2]);
-    expect(nextEndpoint(2, 2, 3)).toBe(0);
-    expect(nextEndpoint(0, 2, 3)).toBe(0);
-    expect(nextEndpoint(0, 0, 1)).toBe(0);
+    expect([0, 0.4, 0.99].map((chance) => initialEndpointIndex(3, chance))).toEqual([0, 1, 2]);
+    expect(failoverEndpointIndex(2, 2, 3)).toBe(0);
+    expect(failoverEndpointIndex(0, 2, 3)).toBe(0);
+    expect(failoverEndpointIndex(0, 0, 1)).toBe(0);
   });
 });

@@ -5,7 +5,7 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
-import { KeySource } from '../../../backup/read/key-source.js';
+import { BackupKeyBatchReader } from '../../../backup/read/key-source.js';
 import { createTempDirectory } from '../../integration/storage/temp-directory.js';
 import * as recorded from './recorded-archive.js';
 
@@ -31,7 +31,7 @@ export async function restorePrefix(target: string, atMs: number | null): Promis
     skipPartitions: 0,
     workDirectory: work,
   };
-  const source = await KeySource.open(task, Date.now);
+  const source = await BackupKeyBatchReader.open(task, Date.now);
   const data: Record<string, unknown> = {};
   try {
     for await (const { rows } of source.batches()) for (const { key, value } of rows) data[key] = value;

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { isPermanentFailure } from '../../../core/backup/restore-message.js';
+import { isPermanentRestoreFailure } from '../../../core/backup/restore-message.js';
 import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
@@ -289,7 +289,7 @@ describe('a worker that restores from a backup', () => {
     const take = await load({});
     const { failed } = take();
     now += 3_600_000;
-    expect([isPermanentFailure(failed), take().failed]).toEqual([true, failed]);
+    expect([isPermanentRestoreFailure(failed), take().failed]).toEqual([true, failed]);
     expect((await load(suggestion(failed)))()).toMatchObject({ failed: '', made: { loaded: 2 } });
     restorer.close();
   });
@@ -303,7 +303,7 @@ describe('a worker that restores from a backup', () => {
     const failed = await eventually('a failure', () =>
       Promise.resolve(take().failed === '' ? undefined : take().failed),
     );
-    expect(isPermanentFailure(failed)).toBe(false);
+    expect(isPermanentRestoreFailure(failed)).toBe(false);
     fs.rmSync(directory);
     fs.cpSync(archives.plaintext.folder, directory, { recursive: true });
     now += 3_600_000;

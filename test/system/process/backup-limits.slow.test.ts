@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { exitCodes } from '../../../cli/exit-codes.js';
 import { valueBytesUpperBound } from '../../../core/limits.js';
-import { largestValueOptions } from '../../../platform/configuration/limit-settings.js';
+import { maxSizeLimitFlags } from '../../../platform/configuration/limit-settings.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { sleep } from './cluster.js';
 import { DocumentedHost, type Contents, type HostCluster } from './documented-host.js';
@@ -40,7 +40,7 @@ describeWith('bash')('a backup with non-default limits', () => {
     const history = '--history-bytes 1KiB --max-log-bytes-per-partition 1MiB --apply-delay 100ms';
     const archive = '--backup-target /backups --log-archive-interval 1s';
     source = await host.start(
-      `npm start -- --partitions 1 ${history} ${archive} ${largestValueOptions.join(' ')}`,
+      `npm start -- --partitions 1 ${history} ${archive} ${maxSizeLimitFlags.join(' ')}`,
     );
     await host.archived();
     await increment(source);

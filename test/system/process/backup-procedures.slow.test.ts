@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest } from '@jest/globals';
-import { largestValueOptions } from '../../../platform/configuration/limit-settings.js';
+import { maxSizeLimitFlags } from '../../../platform/configuration/limit-settings.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import {
   blockText,
@@ -49,7 +49,7 @@ const profiles: Profile[] = [
       '--workers 2 --replication-factor 2 --max-key-bytes 48 --history-bytes 40MiB',
       '--idempotency-ttl 2h --max-idempotency-keys-per-partition 50 --apply-delay 500ms',
       '--read-lease-duration 2s --fence-timeout 3s --request-deadline 30s --heartbeat-interval 1s --heartbeat-timeout 5s --peer-idle-timeout 5s',
-      ...largestValueOptions,
+      ...maxSizeLimitFlags,
     ].join(' '),
     startOptions: `--partitions 2 --log-archive-interval 1s --log-archive-retention 2h --tls --access-policy-file ${accessFile}`,
     ...{ token, largestValueBytes: 3 * 2 ** 20, longestKeyBytes: 48 },

@@ -9,7 +9,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { listBackups } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { loadBackupKeys, withBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { toImportRows } from '../../../backup/read/import-rows.js';
 import { ProcessCluster } from './cluster.js';
 
@@ -64,9 +64,9 @@ class Writer {
 }
 
 async function rowsIn(place: string): Promise<Map<number, string>> {
-  const target = withBackupKeys(
+  const target = withBackupEncryption(
     new DirectoryTarget(place),
-    loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
+    loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
   const [found] = await listBackups(target);
   const reader = await BackupReader.open(target, found?.directory ?? '', directory);
@@ -166,9 +166,9 @@ it('restoring a key from a backup does not revive it if its TTL has run out sinc
   const before = await secondsLeft();
   expect((await kvorum('backup', '--to', place, '--controller', cluster.controller)).code).toBe(0);
 
-  const target = withBackupKeys(
+  const target = withBackupEncryption(
     new DirectoryTarget(place),
-    loadBackupKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
+    loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: keyFile }),
   );
   const reader = await BackupReader.open(target, (await listBackups(target))[0]?.directory ?? '', directory);
   const restored = await reader.partition(partitionOf(Buffer.from('session'), 8));

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { KeyReaderTask } from '../../../backup/read/key-source.js';
-import { KeyReader } from '../../../node/backup/restore/key-reader.js';
+import type { BackupKeyReadRequest } from '../../../backup/read/key-source.js';
+import { BackupKeyReader } from '../../../node/backup/restore/key-reader.js';
 import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
 import { eventually } from './cluster.js';
@@ -11,14 +11,14 @@ import { eventually } from './cluster.js';
 let target: string;
 let workDirectory: string;
 let recorded: FixtureRecord;
-let task: KeyReaderTask;
-let reader: KeyReader;
+let task: BackupKeyReadRequest;
+let reader: BackupKeyReader;
 
 beforeEach(() => {
   [target, workDirectory] = [createTempDirectory(), createTempDirectory()];
   recorded = unpackFixture('backup-0.2.0.tar.gz', target);
   task = { target, store: '', backup: '', atMs: null, prefix: '', skipPartitions: 0, workDirectory };
-  reader = new KeyReader();
+  reader = new BackupKeyReader();
 });
 afterEach(async () => {
   reader.end();

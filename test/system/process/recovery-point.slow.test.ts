@@ -4,7 +4,7 @@ import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { withBackupKeys } from '../../../backup/targets/encrypted-target.js';
+import { withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { openPointInTime } from '../../support/backup-listing.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import { eventually, ProcessCluster } from './cluster.js';
@@ -40,7 +40,7 @@ async function put(key: string): Promise<boolean> {
 
 /** Returns the keys at the latest restore point. */
 async function restoredKeys(): Promise<string[]> {
-  const keyed = withBackupKeys(new DirectoryTarget(target), { recipients: [], identities });
+  const keyed = withBackupEncryption(new DirectoryTarget(target), { recipients: [], identities });
   const store = await openPointInTime(keyed, { store: '', backup: '' }, path.join(directory, 'work'));
   try {
     const keys: string[] = [];

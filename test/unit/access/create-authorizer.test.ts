@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { createAuthorizer } from '../../../node/rest/auth/create-authorizer.js';
-import { RejectedConfiguration } from '../../../node/telemetry/status/rejected-configuration.js';
+import { ConfigRejectionTracker } from '../../../node/telemetry/status/rejected-configuration.js';
 import { PolicyFile } from '../../../node/storage/policy-file.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
@@ -21,7 +21,7 @@ const logger = createLogger({ level: 'info', format: 'json', fields: {}, write: 
 function started(
   waitForAccessPolicy: boolean,
   kept = new PolicyFile(directory, logger),
-  rejected = new RejectedConfiguration(),
+  rejected = new ConfigRejectionTracker(),
 ) {
   const settings = { accessPolicyFile: '', auditLevel: 'none', waitForAccessPolicy } as const;
   const around = { metrics: new Metrics(), logger, rejected, worker: { ring: () => null } };
@@ -47,7 +47,7 @@ it.each([
 ])(
   'a worker reports a received access policy that %s, until a valid one arrives',
   async (_title, text, reason) => {
-    const [kept, rejected] = [new PolicyFile(directory, logger), new RejectedConfiguration()];
+    const [kept, rejected] = [new PolicyFile(directory, logger), new ConfigRejectionTracker()];
     started(true, kept, rejected);
     const deliver = async (version: number, body: string) => {
       const copy = {

@@ -11,10 +11,10 @@ import {
 import { IssuerKeyFetcher } from '../../../operator/kubernetes/access/issuer-keys.js';
 import type { ApiTransport } from '../../../operator/kubernetes/api/api-transport.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
-import { AccessDocumentError, parseDocuments } from '../../../platform/access/policy-parser.js';
+import { AccessDocumentError, parsePolicyDocuments } from '../../../platform/access/policy-parser.js';
 import {
   parsePolicy,
-  compileFilePolicy,
+  compileAccessFilePolicy,
   type CompiledPolicy,
 } from '../../../platform/access/compiled-policy.js';
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
@@ -73,11 +73,11 @@ describe('fuzzing the access policy parser', () => {
       metadata: { name: 'a' },
       spec,
     };
-    const check = (text: string) => authenticated(compileFilePolicy(parseDocuments(text).grants));
+    const check = (text: string) => authenticated(compileAccessFilePolicy(parsePolicyDocuments(text).grants));
     expect(await check(JSON.stringify(document))).toBe(1);
     // The YAML parser is slow on deep nesting, so the full depth is tried only once.
     expect(await failedMutations(document, check, { depth: 50 })).toEqual([]);
-    expect(parseDocuments(`${'['.repeat(10_000)}${']'.repeat(10_000)}`).rejected).toHaveLength(1);
+    expect(parsePolicyDocuments(`${'['.repeat(10_000)}${']'.repeat(10_000)}`).rejected).toHaveLength(1);
   });
 
   it('with KvorumAccess objects shows that workers can parse every object that the operator accepts', async () => {

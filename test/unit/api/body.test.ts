@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
-import { ChunkedBody, FixedLengthBody, type Body } from '../../../node/rest/server/body.js';
+import { ChunkedBody, FixedLengthBody, type RequestBodyDecoder } from '../../../node/rest/server/body.js';
 
 const tooLarge = () => new KvorumError('value-too-large', 'too large');
 
@@ -18,7 +18,7 @@ function counting() {
 /**
  * Pushes `bytes` in pieces of the given sizes, then the remainder. Returns the bytes that were not consumed.
  */
-function pushAll(body: Body, bytes: Buffer, sizes: number[] = []): Buffer {
+function pushAll(body: RequestBodyDecoder, bytes: Buffer, sizes: number[] = []): Buffer {
   let rest = bytes;
   for (const size of [...sizes, bytes.length]) {
     if (body.isComplete) break;

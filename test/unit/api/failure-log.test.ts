@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals';
-import { FailureLog } from '../../../node/rest/request-id.js';
+import { FailedRequestLog } from '../../../node/rest/request-id.js';
 
 it('a worker logs at most ten failed requests per second, and counts the suppressed ones', () => {
   const reported: unknown[] = [];
   const clock = { time: 5_000, now: () => clock.time };
-  const log = new FailureLog({ warn: (message, fields) => reported.push([message, fields]) }, clock);
+  const log = new FailedRequestLog({ warn: (message, fields) => reported.push([message, fields]) }, clock);
   const failed = { requestId: 'order-4711', method: 'PUT', status: 503, code: 'no-quorum' };
   const logged = { ...failed, event: 'request_failed' };
   for (let count = 0; count < 25; count += 1) log.record(failed);

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { parseHead } from '../../../node/rest/server/parse-head.js';
+import { parseRequestHead } from '../../../node/rest/server/parse-head.js';
 import { splitRequestTarget } from '../../../node/rest/key-path.js';
 import { parseKeyCommand } from '../../../node/rest/routes/kv-request.js';
 
@@ -8,7 +8,7 @@ it('stored keys that exceed the current length limit can be read and deleted, bu
   const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const call = (method: string) => {
     const lines = [`${method} /v1/kv/${'k'.repeat(900)} HTTP/1.1`, 'Host: x', 'Content-Length: 0'];
-    const { head } = parseHead(lines.join('\r\n'), 64);
+    const { head } = parseRequestHead(lines.join('\r\n'), 64);
     return parseKeyCommand(head, splitRequestTarget(head.target), limits);
   };
   for (const method of ['GET', 'HEAD', 'DELETE']) expect(() => call(method)).not.toThrow();
@@ -19,7 +19,7 @@ it('an existing key that exceeds the current key length limit accepts `renew` an
   const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const post = (query: string) => {
     const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];
-    const { head } = parseHead(lines.join('\r\n'), 64);
+    const { head } = parseRequestHead(lines.join('\r\n'), 64);
     return parseKeyCommand(head, splitRequestTarget(head.target), limits);
   };
   for (const query of ['renew=30', 'release']) expect(() => post(query)).not.toThrow();

@@ -2,9 +2,9 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
-import { parseHead } from '../../../node/rest/server/parse-head.js';
+import { parseRequestHead } from '../../../node/rest/server/parse-head.js';
 
-const lines = (...parts: string[]) => parseHead(parts.join('\r\n'), 64);
+const lines = (...parts: string[]) => parseRequestHead(parts.join('\r\n'), 64);
 const get = 'GET /v1/kv/a HTTP/1.1';
 const host = 'Host: x';
 
@@ -125,7 +125,7 @@ describe('the head of a request', () => {
     );
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 40 }), (pieces) => {
-        expect(typeof codeOf(() => parseHead(pieces.join(''), 64))).toBe('string');
+        expect(typeof codeOf(() => parseRequestHead(pieces.join(''), 64))).toBe('string');
       }),
       { numRuns: 500 },
     );

@@ -1,10 +1,10 @@
 /** Checks that requests to status endpoints are rate limited, so that they do not starve client requests. */
 import { expect, it } from '@jest/globals';
-import { StatusThrottle } from '../../../node/rest/routes/status-routes.js';
+import { StatusRequestLimiter } from '../../../node/rest/routes/status-routes.js';
 
 it('the throttle for status requests runs them one at a time, and pauses after each for as long as it took', async () => {
   let now = 0;
-  const turns = new StatusThrottle(() => now);
+  const turns = new StatusRequestLimiter(() => now);
   const ran: number[] = [];
   let others = 0;
   for (let view = 0; view < 3; view += 1) {
@@ -24,7 +24,7 @@ it('the throttle for status requests runs them one at a time, and pauses after e
 });
 
 it('the status throttle rejects status requests when the queue is full', () => {
-  const turns = new StatusThrottle(() => 0);
+  const turns = new StatusRequestLimiter(() => 0);
   const taken = Array.from({ length: 300 }, () => turns.take(() => undefined));
   expect(taken.filter(Boolean)).toHaveLength(257);
 });

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { archiveRetentionBytesMax } from '../../../core/replication/state/archive-cursors.js';
-import { CommittedFeed } from '../../../node/backup/committed-feed.js';
+import { CommittedEntryFeed } from '../../../node/backup/committed-feed.js';
 import { entry, ScriptedWorker } from '../replication/harness.js';
 
 const lastSeq = 10;
@@ -10,14 +10,14 @@ const oversizedBytes = defaultLimits.maxLogBytesPerPartition + 1;
 
 /** Returns the position up to which a checkpoint compacts an oversized log. */
 function compactedSeq(
-  prepare: (follow: (afterSeq: number) => CommittedFeed) => void,
+  prepare: (follow: (afterSeq: number) => CommittedEntryFeed) => void,
   logBytes = oversizedBytes,
 ) {
   const found = { lastSeq, commitSeq: lastSeq, appliedSeq: lastSeq - 1, tail: [entry(1, lastSeq)], logBytes };
   const worker = new ScriptedWorker(found);
   const replicas = { inspect: () => [worker.replica], readHistory: () => undefined };
   prepare((afterSeq) => {
-    const feed = new CommittedFeed({ replicas, send: () => undefined, onGap: () => false });
+    const feed = new CommittedEntryFeed({ replicas, send: () => undefined, onGap: () => false });
     feed.follow(0, afterSeq);
     feed.poll();
     return feed;
@@ -38,7 +38,7 @@ it('log compaction retains the entries that the slowest archiver has not read', 
   expect(compactedSeq((follow) => [7, 4].forEach((seq) => void follow(seq)))).toBe(4);
 });
 
-it.each<[string, (feed: CommittedFeed) => void]>([
+it.each<[string, (feed: CommittedEntryFeed) => void]>([
   ['stops following the partition', (feed) => void feed.unfollow(0)],
   ['stops', (feed) => feed.unfollowAll()],
   ['continues from a later position', (feed) => feed.follow(0, lastSeq)],

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import {
-  BackupMachine,
+  BackupStateMachine,
   type BackupMachineOptions,
   type ConsistentCutProvider,
 } from '../../../core/backup/backup-machine.js';
-import { listSourceCandidates, assignBackupSources } from '../../../core/backup/source-selection.js';
+import { listBackupSourceWorkers, assignBackupSources } from '../../../core/backup/source-selection.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import {
@@ -34,7 +34,7 @@ class Scenario {
   readonly input = buildSelectionInput(record, ids);
   readonly target = new StoredPositions();
   readonly workers = new Map(ids.map((id) => [id, new FakeBackupWorker(id, this.target)]));
-  readonly run: BackupMachine;
+  readonly run: BackupStateMachine;
   now = 0;
   /** Current log position of every partition. */
   seq = 100;
@@ -45,7 +45,7 @@ class Scenario {
       begin: () => undefined,
       tick: () => (this.rejectsRestorePoint === '' ? this.takeCut() : { refused: this.rejectsRestorePoint }),
     };
-    this.run = new BackupMachine(
+    this.run = new BackupStateMachine(
       {
         ...{
           id: '2026-12-18T03-17-02Z',
@@ -117,7 +117,7 @@ describe('backup source selection', () => {
     const input = buildSelectionInput(record, ids);
     const partitions = record.partitions.map((_, partition) => partition);
     const candidates = new Map(
-      partitions.map((partition) => [partition, listSourceCandidates(input, partition, false)]),
+      partitions.map((partition) => [partition, listBackupSourceWorkers(input, partition, false)]),
     );
     const shares = assignBackupSources(candidates, new Map());
     expect([...shares.values()].map((share) => share.length)).toEqual([3, 3, 3, 3]);
@@ -129,10 +129,10 @@ describe('backup source selection', () => {
     const input = buildSelectionInput(record, ids);
     const report = input.workers.get('a')?.replicas.get(0);
     for (const follower of report?.followers ?? []) follower.caughtUp = false;
-    expect(listSourceCandidates(input, 0, false)).toEqual([[], ['a']]);
+    expect(listBackupSourceWorkers(input, 0, false)).toEqual([[], ['a']]);
     const primary = input.workers.get('a');
     if (primary !== undefined) primary.runId = '';
-    expect(listSourceCandidates(input, 0, false).flat()).toEqual([]);
+    expect(listBackupSourceWorkers(input, 0, false).flat()).toEqual([]);
   });
 });
 

@@ -5,7 +5,7 @@
 import { expect, it } from '@jest/globals';
 import { backupCommandCodec, type BackupCommand } from '../../../core/backup/backup-message.js';
 import { parseRetentionCounts } from '../../../core/backup/retention.js';
-import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { BackupRunner } from '../../../operator/backup/backup-runner.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';
@@ -22,7 +22,7 @@ function start(keepMs: number) {
   const sent: (BackupCommand & { worker: string })[] = [];
   const backups = new BackupRunner({
     ...{ clusterId: 'c', deploymentId: '', release: '0', clock, stats: measured },
-    view: () => ({ ...input, view: {}, life: 'life', halted: '' }) as unknown as ControllerView,
+    view: () => ({ ...input, view: {}, life: 'life', halted: '' }) as unknown as ControllerStatusInput,
     takeCut: () => undefined,
     send: (worker, order) =>
       sent.push({ worker, ...decode(backupCommandCodec, encode(backupCommandCodec, order)) }),

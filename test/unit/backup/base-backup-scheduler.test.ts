@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import type { LogArchive } from '../../../core/backup/log-archive.js';
+import type { LogArchiveCoordinator } from '../../../core/backup/log-archive.js';
 import { parseTarget } from '../../../core/backup/target-spec.js';
 import {
   BaseBackupScheduler,
@@ -21,7 +21,7 @@ function withoutBase(): (fromS: number, toS: number) => number[] {
   const archive = { sinceMs: 1, markedMs: 1, refusedSince: null, baseId: '' };
   const target = present(parseTarget('/backups'));
   const scheduler = new BaseBackupScheduler(
-    archive as unknown as LogArchive,
+    archive as unknown as LogArchiveCoordinator,
     target,
     options as unknown as BaseBackupSchedulerOptions,
   );

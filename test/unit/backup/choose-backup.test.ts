@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import {
   selectRecoveryPoint,
-  selectTimelineScope,
+  selectCandidateTimelines,
   type StoredBackup,
   type RecoveryTarget,
 } from '../../../core/backup/select-recovery-point.js';
@@ -9,7 +9,7 @@ import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import { groupByTimeline } from '../../../core/backup/timelines.js';
 import { formatRestoreSpec, parseRestoreSpec } from '../../../core/backup/restore-spec.js';
-import { latestFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat } from '../../../core/ring/data-format.js';
 
 /** The contents of one timeline directory, by time in seconds. */
 interface StateDescription {
@@ -33,7 +33,7 @@ function backupOf(timeline: string, second: number, changes: Partial<Manifest>):
 function chosen(target: Record<string, StateDescription>, desired: Partial<RecoveryTarget> = {}): string {
   const summaries = Object.entries(target);
   const backups = summaries.flatMap(
-    ([directory, { backups: good = [], partial = [], dataFormat = latestFormat() }]) => [
+    ([directory, { backups: good = [], partial = [], dataFormat = latestDataFormat() }]) => [
       ...good.map((second) => backupOf(directory, second, { outcome: 'good', dataFormat })),
       ...partial.map((second) => backupOf(directory, second, { outcome: 'partial', dataFormat })),
     ],
@@ -68,7 +68,7 @@ function chosen(target: Record<string, StateDescription>, desired: Partial<Recov
     ...(desired.at === undefined ? {} : { at: desired.at * 1_000 }),
   };
   const time = (wallMs: number) => `${wallMs / 1_000}s`;
-  const scope = selectTimelineScope(groupByTimeline({ backups, unreadable, restorePoints }), request, time);
+  const scope = selectCandidateTimelines(groupByTimeline({ backups, unreadable, restorePoints }), request, time);
   if ('refused' in scope) return scope.refused;
   const point = selectRecoveryPoint(
     scope,
@@ -106,7 +106,7 @@ describe('selecting a backup within one timeline', () => {
 
   it('rejects a backup in the data format of a newer release', () => {
     for (const desired of [{}, { backup: '10' }])
-      expect(chosen({ 'shop/a': { backups: [10], dataFormat: latestFormat() + 1 } }, desired)).toContain(
+      expect(chosen({ 'shop/a': { backups: [10], dataFormat: latestDataFormat() + 1 } }, desired)).toContain(
         'release 9',
       );
   });

@@ -1,8 +1,8 @@
-/** Tests how `CommittedFeed` sends committed entries to an archiver process under continuous writes. */
+/** Tests how `CommittedEntryFeed` sends committed entries to an archiver process under continuous writes. */
 import { expect, it } from '@jest/globals';
-import type { LogRangeOutcome, LogRangeRead } from '../../../core/protocol/messages/history-message.js';
+import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../../core/protocol/messages/history-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { CommittedFeed } from '../../../node/backup/committed-feed.js';
+import { CommittedEntryFeed } from '../../../node/backup/committed-feed.js';
 import { unpackEntryGroups } from '../../../node/storage/entry-batch.js';
 import { entry } from '../../integration/storage/entries.js';
 
@@ -24,8 +24,8 @@ class BusyLogs {
 
   readHistory(
     partition: number,
-    { fromSeq, bytesMax }: LogRangeRead,
-    done: (outcome: LogRangeOutcome) => void,
+    { fromSeq, bytesMax }: LogRangeReadRequest,
+    done: (outcome: LogRangeReadOutcome) => void,
   ): void {
     this.reads += 1;
     const lastSeq = this.lengths[partition] ?? 0;
@@ -41,7 +41,7 @@ class BusyLogs {
 function fed(logs: BusyLogs, afterSeq: number) {
   const sent: { partition: number; seqs: number[] }[][] = [];
   const bytes: number[] = [];
-  const feed = new CommittedFeed({
+  const feed = new CommittedEntryFeed({
     replicas: logs,
     send(packed) {
       bytes.push(packed.length);

@@ -4,7 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { ReadOperation, ReadOutcome } from '../../../core/protocol/model/operation.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { parseImportRow } from '../../../node/service/import/import-row.js';
-import { RowWriter } from '../../../node/service/import/row-writer.js';
+import { ImportRowWriter } from '../../../node/service/import/row-writer.js';
 import { SystemClock } from '../../../platform/time/clock.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
@@ -26,7 +26,7 @@ class ContendedStore extends MemoryStore {
 
 async function restored(onConflict: 'skip' | 'overwrite') {
   const store = new ContendedStore();
-  const rows = new RowWriter({
+  const rows = new ImportRowWriter({
     store,
     clock: new SystemClock(),
     limits: defaultLimits,

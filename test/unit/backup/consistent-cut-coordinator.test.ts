@@ -3,7 +3,7 @@ import {
   writePauseExpiredReason,
   maxWritePauseMs,
   writePauseMs,
-  type CutPosition,
+  type ConsistentCutPosition,
 } from '../../../core/backup/consistent-cut.js';
 import { ConsistentCutCoordinator } from '../../../core/backup/consistent-cut-coordinator.js';
 import type { ConsistentCutRequest } from '../../../core/backup/consistent-cut-message.js';
@@ -37,7 +37,7 @@ class PlannerFixture {
     this.restorePoints.tick(0);
   }
 
-  answer(from: string, step: 'held' | 'confirmed', positions: CutPosition[], rejected = '', now = 1): void {
+  answer(from: string, step: 'held' | 'confirmed', positions: ConsistentCutPosition[], rejected = '', now = 1): void {
     const requestId = this.sent.at(-1)?.requestId ?? 0;
     this.restorePoints.handleReport(from, { requestId, step, refused: rejected, positions }, now);
   }

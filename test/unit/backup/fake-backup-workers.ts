@@ -5,8 +5,8 @@
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { AddressedBackupCommand } from '../../../core/backup/backup-machine.js';
 import { parseManifest, type BackupFile, type Manifest } from '../../../core/backup/manifest.js';
-import type { SourceSelectionInput } from '../../../core/backup/source-selection.js';
-import { recordContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
+import type { BackupSourceSelectionInput } from '../../../core/backup/source-selection.js';
+import { recordWorkerContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
 import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 
@@ -25,13 +25,13 @@ export function buildRingAcross(workers: readonly WorkerId[], partitionCount: nu
 }
 
 /** Builds the controller's state for `record`, with all workers connected and all replicas in sync. */
-export function buildSelectionInput(record: RingRecord, workers: readonly WorkerId[]): SourceSelectionInput {
+export function buildSelectionInput(record: RingRecord, workers: readonly WorkerId[]): BackupSourceSelectionInput {
   const directory = new WorkerDirectory();
   for (const id of workers) {
     const worker = directory.ensure(id, 0);
     if (worker === undefined) continue;
     Object.assign(worker, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x' });
-    recordContact(worker, null, 0);
+    recordWorkerContact(worker, null, 0);
   }
   record.partitions.forEach(({ voters, primary }, partition) => {
     const others = voters.filter(({ id }) => id !== primary.id);

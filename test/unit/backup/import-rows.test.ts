@@ -6,7 +6,7 @@ import {
   formatExpiryRecord,
   type ExpiryRecord,
 } from '../../../core/protocol/model/expiry.js';
-import { claimKey } from '../../../core/protocol/model/queue.js';
+import { jobClaimRecordKey } from '../../../core/protocol/model/queue.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { toImportRows } from '../../../backup/read/import-rows.js';
 import type { StoredRow } from '../../../platform/row-checksum.js';
@@ -65,7 +65,7 @@ describe('keys restored from a backup into a running cluster', () => {
     ] as const)
       partition
         .put(bytes(key), bytes('x'))
-        .put(claimKey(bytes(key)), formatExpiryRecord({ ...record, owner }));
+        .put(jobClaimRecordKey(bytes(key)), formatExpiryRecord({ ...record, owner }));
     expect(returned(partition, '', 10_000).rows).toEqual([
       { key: '{q}/claimed', value: 'x' },
       { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },

@@ -3,8 +3,8 @@ import { afterEach, expect, it } from '@jest/globals';
 import type { KeyRestoreReport, KeyRestoreTask } from '../../../core/backup/key-restore-message.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-supervisor.js';
-import { KeyReaderError, type KeyBatch } from '../../../backup/restore-keys.js';
-import type { KeyReaderTask } from '../../../backup/read/key-source.js';
+import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
+import type { BackupKeyReadRequest } from '../../../backup/read/key-source.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
 const order: KeyRestoreTask = {
@@ -22,9 +22,9 @@ let host: KeyRestoreSupervisor;
 afterEach(() => host.controllerDisconnected('c'));
 
 /** Starts a host whose reader returns `parts` and then rejects with `failure`, if one is given. */
-function start(parts: KeyBatch[], failure?: KeyReaderError) {
+function start(parts: RestoredRowBatch[], failure?: KeyReaderError) {
   const store = new MemoryStore();
-  const tasks: KeyReaderTask[] = [];
+  const tasks: BackupKeyReadRequest[] = [];
   let ends = 0;
   const reports: KeyRestoreReport[] = [];
   const over = new Promise<KeyRestoreReport>((resolve) => {

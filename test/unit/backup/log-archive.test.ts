@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ConsistentCutProvider } from '../../../core/backup/backup-machine.js';
-import { LogArchive, type LogArchiveOptions } from '../../../core/backup/log-archive.js';
+import { LogArchiveCoordinator, type LogArchiveOptions } from '../../../core/backup/log-archive.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
 import { ArchivedLogs, FakeLogArchiveWorker } from './fake-log-archive-workers.js';
@@ -25,7 +25,7 @@ class Scenario {
   readonly input = buildSelectionInput(record, ids);
   readonly logs = new ArchivedLogs(partitionCount);
   readonly workers = new Map(ids.map((id) => [id, new FakeLogArchiveWorker(this.logs)]));
-  archive: LogArchive;
+  archive: LogArchiveCoordinator;
   now = 0;
   private run = 0;
 
@@ -35,7 +35,7 @@ class Scenario {
     this.archive = this.newController();
   }
 
-  newController(change: Partial<LogArchiveOptions> = {}): LogArchive {
+  newController(change: Partial<LogArchiveOptions> = {}): LogArchiveCoordinator {
     this.run += 1;
     for (const worker of this.workers.values()) worker.leave();
     const restorePoint: ConsistentCutProvider = {
@@ -43,7 +43,7 @@ class Scenario {
       tick: () => this.logs.takeCut(this.now),
     };
     const place = { run: `run-${this.run}`, target: '{}', directory: 'c/life', release: '0' };
-    this.archive = new LogArchive({ ...place, branch: 0, everyMs: 1_000, cut: restorePoint, ...change });
+    this.archive = new LogArchiveCoordinator({ ...place, branch: 0, everyMs: 1_000, cut: restorePoint, ...change });
     return this.archive;
   }
 

@@ -4,7 +4,7 @@ import type { RestorePoint } from '../../../core/backup/restore-point.js';
 import type { Manifest } from '../../../core/backup/manifest.js';
 import {
   formatRecoveryPoint,
-  recoveryPointAt,
+  findRecoveryPointAtTime,
   lastRecoveryPointBefore,
   parseRecoveryPoint,
   listRecoveryWindows,
@@ -63,7 +63,7 @@ describe('the window for point-in-time recovery', () => {
 
   it('resolves a requested time to the latest backup and the latest restore point before that time', () => {
     const at = (wallMs: number) => {
-      const found = recoveryPointAt(backups, ranges, wallMs);
+      const found = findRecoveryPointAtTime(backups, ranges, wallMs);
       return found === null
         ? null
         : [found.backup.manifest.mark?.wallMs, found.restorePoint?.wallMs, found.wallMs];
@@ -78,7 +78,7 @@ describe('the window for point-in-time recovery', () => {
 
   it('uses the earlier range of archived log entries when two ranges overlap', () => {
     const overlapping = [range(5, 35, 40), range(5, 10, 15, 20)];
-    const at = (wallMs: number) => recoveryPointAt([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
+    const at = (wallMs: number) => findRecoveryPointAtTime([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { RestoreRequest, RestoreState } from '../../../core/backup/restore-message.js';
-import { RestoredRingBuilder, type RestoreStep } from '../../../core/control/ring/restored-ring-builder.js';
+import { RestoredRingBuilder, type RingRestoreStep } from '../../../core/control/ring/restored-ring-builder.js';
 import { wallClockToEpoch } from '../../../core/ring/epoch-bounds.js';
 import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
@@ -39,7 +39,7 @@ class Beginning {
     }
   }
 
-  step(ring = this.ring, wallNow = wall): RestoreStep {
+  step(ring = this.ring, wallNow = wall): RingRestoreStep {
     this.now += 1_000;
     return ring.step(this.now, wallNow);
   }
@@ -66,7 +66,7 @@ class Beginning {
   }
 }
 
-function waited(step: RestoreStep): string {
+function waited(step: RingRestoreStep): string {
   return step.type === 'wait' ? step.waitingFor : 'nothing';
 }
 

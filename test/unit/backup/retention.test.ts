@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import {
   retentionPeriodIndex,
-  isDeletionDue,
+  isBackupDeletionDue,
   deletionGracePeriodMs,
   emptyRetentionCounts,
   logRetentionCutoffMs,
@@ -170,12 +170,12 @@ describe('backup retention', () => {
 
   it('deletes the data files of a backup only two days after its manifest is gone', () => {
     const input = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
-    expect(isDeletionDue(input, 100 + deletionGracePeriodMs - 1)).toBe(false);
-    expect(isDeletionDue(input, 100 + deletionGracePeriodMs)).toBe(true);
-    expect(isDeletionDue({ ...input, expiredAtMs: null }, 50 + deletionGracePeriodMs)).toBe(true);
-    expect(isDeletionDue({ ...input, hasManifest: true }, 100 + 9 * deletionGracePeriodMs)).toBe(false);
+    expect(isBackupDeletionDue(input, 100 + deletionGracePeriodMs - 1)).toBe(false);
+    expect(isBackupDeletionDue(input, 100 + deletionGracePeriodMs)).toBe(true);
+    expect(isBackupDeletionDue({ ...input, expiredAtMs: null }, 50 + deletionGracePeriodMs)).toBe(true);
+    expect(isBackupDeletionDue({ ...input, hasManifest: true }, 100 + 9 * deletionGracePeriodMs)).toBe(false);
     disableRule('files-outlive-manifest');
-    expect(isDeletionDue(input, 101)).toBe(true);
+    expect(isBackupDeletionDue(input, 101)).toBe(true);
   });
 });
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals';
-import { rewriteResultEpoch, rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
+import { rewriteTransactionResultEpoch, rewriteExpiryRecordEpoch } from '../../../core/backup/version-rewrite.js';
 import {
   expiryRecordKey,
   expiryIndexKey,
   formatExpiryRecord,
   parseExpiryRecord,
 } from '../../../core/protocol/model/expiry.js';
-import { claimKey } from '../../../core/protocol/model/queue.js';
+import { jobClaimRecordKey } from '../../../core/protocol/model/queue.js';
 import {
   decodeTransactionResult,
   encodeTransactionResult,
@@ -17,33 +17,33 @@ const deadline = { at: 5_000, ttlMs: 700, version: { epoch: 3, seq: 9 } };
 
 describe('rewriting versions to a new epoch during a restore', () => {
   it('updates the versions stored in the TTL metadata of keys and job claims', () => {
-    const value = rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
+    const value = rewriteExpiryRecordEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
     expect(parseExpiryRecord(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
     const owned = { ...deadline, owner: 'user-1 x' };
     expect(
-      parseExpiryRecord(rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(owned), 80)),
+      parseExpiryRecord(rewriteExpiryRecordEpoch(expiryRecordKey(key), formatExpiryRecord(owned), 80)),
     ).toMatchObject({
       owner: 'user-1 x',
       version: { epoch: 80 },
     });
     expect(
-      parseExpiryRecord(rewriteValueEpoch(claimKey(key), formatExpiryRecord(deadline), 80)).version.epoch,
+      parseExpiryRecord(rewriteExpiryRecordEpoch(jobClaimRecordKey(key), formatExpiryRecord(deadline), 80)).version.epoch,
     ).toBe(80);
   });
 
   it('leaves values that contain no version unchanged', () => {
     const value = formatExpiryRecord(deadline);
     for (const other of [key, expiryIndexKey(5_000, key)])
-      expect(rewriteValueEpoch(other, value, 80)).toBe(value);
+      expect(rewriteExpiryRecordEpoch(other, value, 80)).toBe(value);
   });
 
   it('updates the versions in stored transaction results', () => {
     const row = { key, version: { epoch: 3, seq: 9 }, contentType: '', value: key };
     const result = { outcome: 'done' as const, numbers: [4], rows: [row, { ...row, version: null }] };
-    const renewed = decodeTransactionResult(rewriteResultEpoch(encodeTransactionResult(result), 80));
+    const renewed = decodeTransactionResult(rewriteTransactionResultEpoch(encodeTransactionResult(result), 80));
     expect(renewed.rows.map(({ version }) => version)).toEqual([{ epoch: 80, seq: 9 }, null]);
     expect(renewed.numbers).toEqual([4]);
     const unreadable = Uint8Array.of(1, 2, 3);
-    expect(rewriteResultEpoch(unreadable, 80)).toBe(unreadable);
+    expect(rewriteTransactionResultEpoch(unreadable, 80)).toBe(unreadable);
   });
 });

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { parseCompatibleJson } from '../../../cli/connection/legacy-responses.js';
+import { parseJsonWithLegacyNames } from '../../../cli/connection/legacy-responses.js';
 
 it.each<[string, object, object]>([
   [
@@ -31,7 +31,7 @@ it.each<[string, object, object]>([
 ])(
   'the CLI parses the %s response of both the previous and the current release',
   (_name, former, current) => {
-    expect(parseCompatibleJson(JSON.stringify(former))).toEqual(current);
-    expect(parseCompatibleJson(JSON.stringify(current))).toEqual(current);
+    expect(parseJsonWithLegacyNames(JSON.stringify(former))).toEqual(current);
+    expect(parseJsonWithLegacyNames(JSON.stringify(current))).toEqual(current);
   },
 );

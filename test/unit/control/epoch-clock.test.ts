@@ -4,8 +4,8 @@ import {
   EpochClock,
   maxEpochsAheadOfClock,
   initialEpochCounter,
-  restoredEpoch,
-  maxUnobservedEpochs,
+  initialEpochAfterRestore,
+  recoveryEpochSafetyMargin,
 } from '../../../core/control/ring/epoch-clock.js';
 
 const start = Date.UTC(2026, 0, 1);
@@ -44,11 +44,11 @@ describe('the clock-based epoch allocator of a new controller', () => {
 
 it('restoring the same backup a second time uses higher epochs than any that the first restored cluster used', () => {
   const highest = clockToday - 100;
-  const first = restoredEpoch(highest, today);
+  const first = initialEpochAfterRestore(highest, today);
   const later = today + 600_000;
   const used = clockAt(later).next(clockAt(today).next(first) + 20) + 20;
   expect(first).toBeGreaterThan(clockAt(today).next(highest));
-  expect(restoredEpoch(highest, later)).toBeGreaterThan(used);
+  expect(initialEpochAfterRestore(highest, later)).toBeGreaterThan(used);
 });
 
 describe('the clock-based epoch allocator, when the stored epoch is ahead of the wall clock', () => {
@@ -149,8 +149,8 @@ describe('a newly created or recovered ring configuration', () => {
     const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     expect(created).toEqual({ version: clockToday + 1, epochCounter: clockToday });
     const again = clockAt(today + 10_000).countersAbove(created);
-    expect(again.version).toBeGreaterThan(created.version + maxUnobservedEpochs);
-    expect(again.epochCounter).toBeGreaterThanOrEqual(created.epochCounter + maxUnobservedEpochs);
+    expect(again.version).toBeGreaterThan(created.version + recoveryEpochSafetyMargin);
+    expect(again.epochCounter).toBeGreaterThanOrEqual(created.epochCounter + recoveryEpochSafetyMargin);
   });
 
   it('jumps its epoch counter by 2^32 instead of running slightly ahead of the clock, so that a restore cannot reuse epochs', () => {

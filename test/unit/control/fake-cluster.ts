@@ -7,8 +7,8 @@ import type { ControlRequest, WorkerReport } from '../../../core/protocol/messag
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import type { RingMetadata } from '../../../core/ring/ring-metadata.js';
 import {
-  commitQuorum,
-  hasIdentity,
+  commitQuorumSize,
+  includesReplica,
   isDataLossConfirmed,
   type PartitionRecord,
   type RingRecord,
@@ -325,7 +325,7 @@ export class FakeCluster {
       if (isDataLossConfirmed(record)) return this.acceptLoss(record, partition);
       if (record.epoch < (before?.epoch ?? 0)) throw new Error(`epoch of ${partition} fell`);
       if (record.epoch > next.epochCounter) throw new Error('epoch above the counter');
-      if (!hasIdentity(record.voters, record.primary)) throw new Error('the primary is no voter');
+      if (!includesReplica(record.voters, record.primary)) throw new Error('the primary is no voter');
       const caughtUp = record.voters.filter(({ id, storeId }) => {
         const worker = this.workers.get(id);
         // During ring recovery, the configuration was valid before this disk was lost.
@@ -337,7 +337,7 @@ export class FakeCluster {
           this.holdsAll(replica.log, partition)
         );
       });
-      if (caughtUp.length < commitQuorum(record.voters.length)) {
+      if (caughtUp.length < commitQuorumSize(record.voters.length)) {
         throw new Error(
           `partition ${partition}: only ${caughtUp.length} in-sync voters of ${record.voters.length}`,
         );

@@ -1,6 +1,6 @@
 /** Builds the replica report in the heartbeats of a `FakeWorker`. */
 import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
-import { sameIdentity } from '../../../core/ring/ring-record.js';
+import { isSameReplicaIdentity } from '../../../core/ring/ring-record.js';
 import type { FakeWorker } from './fake-worker.js';
 
 export function replicaReportOf(worker: FakeWorker, partition: number): ReplicaReport {
@@ -8,7 +8,7 @@ export function replicaReportOf(worker: FakeWorker, partition: number): ReplicaR
   const serving = worker.serves(partition);
   const record = worker.ring?.partitions[partition];
   const others = [...(record?.voters ?? []), ...(record?.learners ?? [])].filter(
-    (other) => !sameIdentity(other, worker),
+    (other) => !isSameReplicaIdentity(other, worker),
   );
   const followers = serving
     ? others.map(({ id, storeId }) => {

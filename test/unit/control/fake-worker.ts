@@ -10,10 +10,10 @@ import type {
 } from '../../../core/protocol/messages/control-message.js';
 import { decodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
-import { latestFormat, oldestFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat, oldestDataFormat } from '../../../core/ring/data-format.js';
 import {
-  commitQuorum,
-  sameIdentity,
+  commitQuorumSize,
+  isSameReplicaIdentity,
   type ReplicaIdentity,
   type PartitionRecord,
   type RingRecord,
@@ -45,14 +45,14 @@ export class FakeWorker {
   constructor(
     readonly id: string,
     readonly cluster: WorkerDependencies,
-    private readsFormat = latestFormat(),
+    private readsFormat = latestDataFormat(),
   ) {
     this.storeId = cluster.freshId();
     this.beginRun();
   }
 
   private beginRun(): void {
-    const formats = this.readsFormat > oldestFormat ? [`format${this.readsFormat}` as const] : [];
+    const formats = this.readsFormat > oldestDataFormat ? [`format${this.readsFormat}` as const] : [];
     this.runId = formatBootId(this.cluster.freshId(), '', [...localCapabilities, ...formats]);
     this.store.open();
   }
@@ -115,7 +115,7 @@ export class FakeWorker {
       peer.replica(partition).grantUntil = this.cluster.now + 800;
       count += 1;
     }
-    if (count < commitQuorum(record.voters.length)) return false;
+    if (count < commitQuorumSize(record.voters.length)) return false;
     replica.commitSeq = replica.log.length;
     return true;
   }
@@ -298,7 +298,7 @@ export class FakeWorker {
   private syncPeer(partition: number, lead: Lead, voter: ReplicaIdentity): void {
     const peer = this.cluster.workers.get(voter.id);
     if (peer === undefined || peer === this || !this.cluster.joined(this.id, peer.id)) return;
-    if (peer.storeId !== voter.storeId || lead.synced.some((identity) => sameIdentity(identity, voter)))
+    if (peer.storeId !== voter.storeId || lead.synced.some((identity) => isSameReplicaIdentity(identity, voter)))
       return;
     const theirs = peer.replica(partition);
     if (theirs.promisedEpoch > lead.epoch) return;

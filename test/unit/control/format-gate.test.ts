@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import {
-  addTestFormat,
-  latestFormat,
+  registerTestDataFormat,
+  latestDataFormat,
   minReleaseForFormat,
   requireDataFormat,
 } from '../../../core/ring/data-format.js';
@@ -10,7 +10,7 @@ import { expectFullyReplicated, expectIntact, countVoterRoles, settledCluster } 
 import type { FakeCluster } from './fake-cluster.js';
 
 const dayMs = 60_000;
-const current = latestFormat();
+const current = latestDataFormat();
 const next = current + 1;
 const [currentRelease, nextRelease] = [minReleaseForFormat(current), '99.0.0'];
 const limits = { rollbackWindowMs: dayMs };
@@ -35,7 +35,7 @@ function upgrade(cluster: FakeCluster, ids: readonly string[]): void {
 let removeTestFormat: () => void;
 
 beforeEach(() => {
-  removeTestFormat = addTestFormat(nextRelease);
+  removeTestFormat = registerTestDataFormat(nextRelease);
 });
 afterEach(() => {
   removeTestFormat();

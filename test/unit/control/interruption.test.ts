@@ -4,7 +4,7 @@
  * controllers run concurrently.
  */
 import { describe, expect, it } from '@jest/globals';
-import { maxUnobservedEpochs } from '../../../core/control/ring/epoch-clock.js';
+import { recoveryEpochSafetyMargin } from '../../../core/control/ring/epoch-clock.js';
 import {
   expectFullyReplicated,
   expectIntact,
@@ -289,7 +289,7 @@ describe('the persisted ring configuration', () => {
     cluster.startController('c2');
     cluster.run(10_000);
     expect(cluster.stops).toEqual([]);
-    expect(cluster.document?.epochCounter).toBeGreaterThanOrEqual(counter + maxUnobservedEpochs);
+    expect(cluster.document?.epochCounter).toBeGreaterThanOrEqual(counter + recoveryEpochSafetyMargin);
     cluster.run(10_000);
     expectFullyReplicated(cluster);
     expectIntact(cluster);
@@ -337,7 +337,7 @@ describe('the persisted ring configuration', () => {
     cluster.startController('c2');
     cluster.run(5_000);
     const adopted = cluster.document as unknown as { epochCounter: number };
-    expect(adopted.epochCounter).toBeGreaterThanOrEqual(counter + maxUnobservedEpochs);
+    expect(adopted.epochCounter).toBeGreaterThanOrEqual(counter + recoveryEpochSafetyMargin);
     cluster.run(15_000);
     expectFullyReplicated(cluster);
     expectIntact(cluster);

@@ -14,7 +14,7 @@ import { assert } from '../../../core/assert.js';
 import type { WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
 import {
   parseRingMetadata,
-  type KnownLocalStore,
+  type WorkerDiskRecord,
   type RingMetadata,
 } from '../../../core/ring/ring-metadata.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
@@ -65,7 +65,7 @@ function receiveReport(report: StoreReport, at: number): WorkerRecord {
   return worker;
 }
 
-function notesOf(...stores: Partial<KnownLocalStore>[]): RingMetadata {
+function notesOf(...stores: Partial<WorkerDiskRecord>[]): RingMetadata {
   const defaults = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
   return {
     life: 'life',

@@ -4,7 +4,7 @@
 import type { FailoverState } from '../../../core/control/planning/plan-failover.js';
 import type { PlannerInput } from '../../../core/control/planning/planner-input.js';
 import {
-  recordContact,
+  recordWorkerContact,
   WorkerDirectory,
   type WorkerRecord,
 } from '../../../core/control/workers/worker-directory.js';
@@ -61,7 +61,7 @@ export class PlannerFixture {
         compared: true,
       });
       worker.store = confirmedStore(worker);
-      recordContact(worker, null, now);
+      recordWorkerContact(worker, null, now);
       worker.peersAt = now;
       if (worker.id !== 'd') worker.replicas.set(0, report(worker.id === 'a'));
     }

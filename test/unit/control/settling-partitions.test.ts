@@ -1,10 +1,10 @@
 import { expect, it } from '@jest/globals';
-import { SettlingPartitionTracker } from '../../../core/control/status/settling-partitions.js';
+import { OutOfSyncPartitionTracker } from '../../../core/control/status/settling-partitions.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';
 
 it('after a reconfiguration, a partition counts as about to serve for a few heartbeat intervals until its new primary reports', () => {
-  const settling = new SettlingPartitionTracker();
+  const settling = new OutOfSyncPartitionTracker();
   const fixture = new PlannerFixture((initial) => initial.worker('a').replicas.set(0, report(false)));
   const view = fixture.view();
   const { now } = view;

@@ -12,7 +12,7 @@ import type {
 } from '../../../core/protocol/model/operation.js';
 import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
-import type { RangeOutcome, RangeRead } from '../../../core/protocol/messages/range-read.js';
+import type { RangeReadOutcome, PartitionRangeRead } from '../../../core/protocol/messages/range-read.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { Coordinator } from '../../../node/cluster/coordinator/coordinator.js';
@@ -35,8 +35,8 @@ export interface PendingRead {
 export interface PendingRangeRead {
   partition: number;
   epoch: number;
-  read: RangeRead;
-  done: (outcome: RangeOutcome) => void;
+  read: PartitionRangeRead;
+  done: (outcome: RangeReadOutcome) => void;
 }
 
 /** Local replicas that record each request and leave it pending until the test completes it. */
@@ -68,7 +68,7 @@ export class ScriptedReplicas implements LocalReplicas {
     this.reads.push({ partition, epoch, operation, done });
   }
 
-  readRange(partition: number, epoch: number, read: RangeRead, done: (outcome: RangeOutcome) => void): void {
+  readRange(partition: number, epoch: number, read: PartitionRangeRead, done: (outcome: RangeReadOutcome) => void): void {
     this.rangeReads.push({ partition, epoch, read, done });
   }
 

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
-import type { RangeResponse, RangeOutcome } from '../../../core/protocol/messages/range-read.js';
-import { LocalPageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
+import type { RangeResponse, RangeReadOutcome } from '../../../core/protocol/messages/range-read.js';
+import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 
@@ -9,7 +9,7 @@ it('counting many keys is spread over several event loop iterations', () => {
   let reads = 0;
   const readRange = (_partition: number, _epoch: number, _read: unknown, done: unknown) => {
     reads += 1;
-    (done as (outcome: RangeOutcome) => void)({ type: 'found', rows: [], count: 20_000, next: null });
+    (done as (outcome: RangeReadOutcome) => void)({ type: 'found', rows: [], count: 20_000, next: null });
   };
   const local = { readRange, ring: () => null } as unknown as LocalReplicas;
   const nothing = new Uint8Array(0);
@@ -31,7 +31,7 @@ it('counting many keys is spread over several event loop iterations', () => {
   };
   const responses: RangeResponse[] = [];
   const budget = new EventLoopBudget(1_500, (run) => turns.push(run));
-  new LocalPageReader(local, budget, query, (response) => responses.push(response)).start();
+  new LocalRangePageReader(local, budget, query, (response) => responses.push(response)).start();
   expect(reads).toBe(1);
   while (turns.length > 0) turns.shift()?.();
   expect(responses.map(({ count }) => count)).toEqual([200_000]);

@@ -4,7 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { toForwardWriteMessage } from '../../../node/cluster/coordinator/forward-message.js';
-import { InboundForwards } from '../../../node/cluster/coordinator/inbound-forwards.js';
+import { ForwardedRequestHandler } from '../../../node/cluster/coordinator/inbound-forwards.js';
 import { LargeWriteLimiter } from '../../../node/cluster/coordinator/large-write-limiter.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { put, ScriptedReplicas } from './coordinator-harness.js';
@@ -17,12 +17,12 @@ class Receiver {
   readonly replicas = new ScriptedReplicas();
   readonly sent: PeerMessage[] = [];
   bulkBytes = 0;
-  private readonly requests: InboundForwards;
+  private readonly requests: ForwardedRequestHandler;
 
   constructor() {
     this.replicas.record = buildRing(1, 1, 'b');
     const local = this.replicas;
-    this.requests = new InboundForwards({
+    this.requests = new ForwardedRequestHandler({
       limits: defaultLimits,
       local,
       send: (_peer, message) => this.sent.push(message),

@@ -4,8 +4,8 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
-import { defaultOperationFields, toStoreOperation } from '../../../node/service/store-operations.js';
-import { unconditional, type Condition } from '../../../node/service/write.js';
+import { transactionOpDefaults, toStoreOperation } from '../../../node/service/store-operations.js';
+import { noWriteCondition, type Condition } from '../../../node/service/write.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { CoordinatorHarness } from './coordinator-harness.js';
 
@@ -34,7 +34,7 @@ function forward(operation: WriteOperation, isPrimaryCurrent: boolean) {
 it.each([true, false])(
   'a forwarded put with a TTL asks to omit the stored value only if the primary is upgraded (upgraded: %s)',
   (isCurrent) => {
-    const { received } = forward(putWithTtl(unconditional), isCurrent);
+    const { received } = forward(putWithTtl(noWriteCondition), isCurrent);
     expect(received.map(({ type, headOnly = false }) => [type, headOnly])).toEqual([
       ['transaction', isCurrent],
     ]);
@@ -43,12 +43,12 @@ it.each([true, false])(
 
 it('a retried put with a TTL is deduplicated even if a worker of release 0.2.0 forwarded the original request', () => {
   const operations = [
-    { ...defaultOperationFields, type: 'put', key, value } as const,
-    { ...defaultOperationFields, type: 'expire', key, by: 5_000 } as const,
+    { ...transactionOpDefaults, type: 'put', key, value } as const,
+    { ...transactionOpDefaults, type: 'expire', key, by: 5_000 } as const,
   ];
   const encoded = encodeTransaction({ conditions: [], operations, reads: [key] });
-  const fields = { key, value: encoded, contentType: '', precondition: unconditional, idempotencyKey: 'id' };
-  const { received } = forward(putWithTtl(unconditional), true);
+  const fields = { key, value: encoded, contentType: '', precondition: noWriteCondition, idempotencyKey: 'id' };
+  const { received } = forward(putWithTtl(noWriteCondition), true);
   expect(received.map(idempotencyRecordIdOf)).toEqual([
     idempotencyRecordIdOf({ type: 'transaction', ...fields }),
   ]);

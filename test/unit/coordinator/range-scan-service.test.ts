@@ -8,7 +8,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
-import { remainingRange, rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
+import { unreadKeyRange, rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
@@ -189,7 +189,7 @@ describe('a listing across all partitions', () => {
           seen.push(...namesOf(result));
           if (result.type !== 'found' || result.next === null) break;
           expect(result.rows.length).toBeGreaterThan(0);
-          range = remainingRange(range, result.next, isReverse);
+          range = unreadKeyRange(range, result.next, isReverse);
         }
         expect(seen).toEqual(expected);
       }),

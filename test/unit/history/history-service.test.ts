@@ -6,7 +6,7 @@ import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type {
   HistoryQuery,
   HistoryResult,
-  LogRangeRead,
+  LogRangeReadRequest,
 } from '../../../core/protocol/messages/history-message.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
@@ -26,7 +26,7 @@ function entryOf(seq: number, key: string, value: string): Entry {
 /** Three voters that share one log, each compacted up to its own position. `a` is the primary. */
 class Voters {
   now = 0;
-  readonly reads: LogRangeRead[] = [];
+  readonly reads: LogRangeReadRequest[] = [];
   readonly away = new Set<WorkerId>();
   private readonly rpc = new Map<WorkerId, PeerRpc>();
   private readonly histories = new Map<WorkerId, HistoryService>();
@@ -57,7 +57,7 @@ class Voters {
             ? { type: 'found', entries: [], through: { epoch: 1, seq: lastSeq } }
             : { type: 'notApplied', reason: 'moved', detail: 'not here' },
         ),
-      readHistory: (_partition: number, read: LogRangeRead, done: (outcome: object) => void) => {
+      readHistory: (_partition: number, read: LogRangeReadRequest, done: (outcome: object) => void) => {
         this.reads.push(read);
         const baseSeq = this.baseSeqs[id] ?? 0;
         const first = Math.max(read.fromSeq, baseSeq + 1);

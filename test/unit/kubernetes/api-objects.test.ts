@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals';
-import { itemsOf } from '../../../operator/kubernetes/api/api-objects.js';
+import { apiListItems } from '../../../operator/kubernetes/api/api-objects.js';
 
 describe('a Kubernetes list response', () => {
   it('is empty when items is missing, or null as in metadata-only responses', () => {
-    expect(itemsOf({})).toEqual([]);
-    expect(itemsOf({ items: null })).toEqual([]);
-    expect(itemsOf({ items: [{ kind: 'Node' }] })).toHaveLength(1);
+    expect(apiListItems({})).toEqual([]);
+    expect(apiListItems({ items: null })).toEqual([]);
+    expect(apiListItems({ items: [{ kind: 'Node' }] })).toHaveLength(1);
   });
 });

@@ -14,9 +14,9 @@ import { certificateRequest } from '../../../operator/kubernetes/objects/certifi
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,
-  emptySavedSpec,
-  parseSavedSpec,
-  updateSavedSpec,
+  emptyLastCompleteSpec,
+  parseLastCompleteSpec,
+  updateLastCompleteSpec,
 } from '../../../operator/kubernetes/objects/saved-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, isSameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
@@ -26,7 +26,7 @@ import {
   rejectedRestoreStatus,
   buildRestoreStatus,
 } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { decodeRingContents } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
+import { decodeRingConfigMapData } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 import { exampleResource } from '../../support/custom-resource-examples.js';
 import { failedMutations } from '../../support/json-mutations.js';
 import { buildObservedState, wallMs } from './observed-state-builder.js';
@@ -41,10 +41,10 @@ const base = buildObservedState({ workers: [{}, {}, {}] });
 it('the operator handles any fuzzed KvorumCluster object without weakening its authentication and TLS modes', async () => {
   const example = exampleResource('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
-  const previous = updateSavedSpec(emptySavedSpec, objectOf(JSON.stringify(example)), 1);
+  const previous = updateLastCompleteSpec(emptyLastCompleteSpec, objectOf(JSON.stringify(example)), 1);
   const failures = await failedMutations(example, (text) => {
     const object = objectOf(text);
-    parseSavedSpec(JSON.stringify(updateSavedSpec(previous, object, 1)));
+    parseLastCompleteSpec(JSON.stringify(updateLastCompleteSpec(previous, object, 1)));
     const cluster = parseKvorumCluster(object, null);
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
@@ -88,7 +88,7 @@ it.each([
 
 it('fuzzing the operator’s saved copy of the spec never weakens the authentication mode', async () => {
   const record = {
-    ...emptySavedSpec,
+    ...emptyLastCompleteSpec,
     uid: 'uid-kv',
     generation: 1,
     revision: 1,
@@ -96,7 +96,7 @@ it('fuzzing the operator’s saved copy of the spec never weakens the authentica
   const document = { ...record, spec: { clients: { auth: 'enforce' } }, retained: { 'backup.log': {} } };
   const failures = await failedMutations(document, (text) => {
     const object = objectOf('{}');
-    const updated = updateSavedSpec(parseSavedSpec(text), object, 1);
+    const updated = updateLastCompleteSpec(parseLastCompleteSpec(text), object, 1);
     const spec = effectiveSpec(updated, object);
     JSON.stringify([updated, spec]);
     expect(parseKvorumCluster({ ...object, spec } as ApiObject, null).spec.auth).toBe('enforce');
@@ -107,10 +107,10 @@ it('fuzzing the operator’s saved copy of the spec never weakens the authentica
 it('a fuzzed ring ConfigMap is either accepted or rejected with a reason', async () => {
   const ring = buildObservedState({ workers: [{}] }).controller?.ring;
   const document = ring && toPersistedRing(ring);
-  expect(decodeRingContents({ data: { 'ring.json': JSON.stringify(document) } }).record).toEqual(ring);
+  expect(decodeRingConfigMapData({ data: { 'ring.json': JSON.stringify(document) } }).record).toEqual(ring);
   const failures = await failedMutations(document, (text) => {
     try {
-      decodeRingContents({ data: { 'ring.json': text } });
+      decodeRingConfigMapData({ data: { 'ring.json': text } });
     } catch (error) {
       if (!(error instanceof RingJsonError)) throw error;
     }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
-import { planCluster, planRestoreAccess } from '../../../operator/kubernetes/plans/plan-cluster.js';
+import { planCluster, planRestoreSourceAccess } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
@@ -49,7 +49,7 @@ describe('the restore source of a KvorumCluster', () => {
       workers: [{}, {}, {}, {}],
       noRing: true,
     });
-    expect(planRestoreAccess(observation)).not.toBeNull();
-    expect(planRestoreAccess({ ...observation, controller: null })).toBeNull();
+    expect(planRestoreSourceAccess(observation)).not.toBeNull();
+    expect(planRestoreSourceAccess({ ...observation, controller: null })).toBeNull();
   });
 });

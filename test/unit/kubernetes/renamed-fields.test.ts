@@ -6,8 +6,8 @@ import { readCrds, type CustomResource } from '../../../operator/kubernetes/cust
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import {
   effectiveSpec,
-  emptySavedSpec,
-  updateSavedSpec,
+  emptyLastCompleteSpec,
+  updateLastCompleteSpec,
 } from '../../../operator/kubernetes/objects/saved-spec.js';
 import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
 import {
@@ -145,16 +145,16 @@ describe('the operator’s saved copy of the spec', () => {
     clients: { allowUnauthenticatedLoopback: false },
     backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } },
   };
-  const record = updateSavedSpec(emptySavedSpec, objectOf(spec, 1, { revision4: true }), 4);
+  const record = updateLastCompleteSpec(emptyLastCompleteSpec, objectOf(spec, 1, { revision4: true }), 4);
 
   it('preserves renamed fields when the older CRD of release 0.2.0 prunes them from the object', () => {
     const object = objectOf({ clients: {}, backup: { target: {} } }, 2, {});
-    expect(effectiveSpec(updateSavedSpec(record, object, 4), object)).toEqual(spec);
+    expect(effectiveSpec(updateLastCompleteSpec(record, object, 4), object)).toEqual(spec);
   });
 
   it('does not override a field that the object sets under its old name', () => {
     const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
-    expect(updateSavedSpec(record, object, 4).retained).toEqual({});
+    expect(updateLastCompleteSpec(record, object, 4).retained).toEqual({});
   });
 });
 

@@ -4,9 +4,9 @@ import { describe, expect, it } from '@jest/globals';
 import { toPersistedRing } from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
-  decodeRingContents,
-  encodeRingContents,
-  maxUncompressedBytes,
+  decodeRingConfigMapData,
+  encodeRingConfigMapData,
+  maxUncompressedRingBytes,
 } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
 
 /** Maximum total size of a ConfigMap, in bytes. */
@@ -56,21 +56,21 @@ describe('the ring configuration in a ConfigMap', () => {
   ])('with %i partitions on %i workers round-trips, well within the size limit', (partitions, workers) => {
     const record = largeRing(partitions, workers);
     const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };
-    const contents = encodeRingContents({ record, notes });
+    const contents = encodeRingConfigMapData({ record, notes });
     expect(JSON.stringify(contents).length).toBeLessThan(objectBytesMax / 2);
-    expect(decodeRingContents(contents)).toEqual({ record, notes });
+    expect(decodeRingConfigMapData(contents)).toEqual({ record, notes });
   });
 
   it('is stored as plain JSON while it is small', () => {
-    const { data } = encodeRingContents({ record: largeRing(256, 4), notes: null });
-    expect(data?.['ring.json']?.length).toBeLessThan(maxUncompressedBytes);
+    const { data } = encodeRingConfigMapData({ record: largeRing(256, 4), notes: null });
+    expect(data?.['ring.json']?.length).toBeLessThan(maxUncompressedRingBytes);
     expect(data?.['ring.json']).toContain('"partitionCount":256');
-    expect(encodeRingContents({ record: largeRing(1_024, 16), notes: null }).data).toEqual({});
+    expect(encodeRingConfigMapData({ record: largeRing(1_024, 16), notes: null }).data).toEqual({});
   });
 
   const good = JSON.stringify(toPersistedRing(largeRing(2, 3)));
   it('is decoded from valid plain JSON', () => {
-    expect(decodeRingContents({ data: { 'ring.json': good } }).record).toEqual(largeRing(2, 3));
+    expect(decodeRingConfigMapData({ data: { 'ring.json': good } }).record).toEqual(largeRing(2, 3));
   });
 
   it.each([
@@ -89,6 +89,6 @@ describe('the ring configuration in a ConfigMap', () => {
     ['an unknown field', { data: { 'ring.json': good.replace('{', '{"more":1,') } }],
     ['invalid gzip data', { binaryData: { 'ring.json.gz': 'AAAA' } }],
   ])('is rejected: %s', (_name, contents) => {
-    expect(() => decodeRingContents(contents)).toThrow();
+    expect(() => decodeRingConfigMapData(contents)).toThrow();
   });
 });

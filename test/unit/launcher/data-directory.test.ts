@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import {
-  checkRestore,
+  checkRestoreAllowed,
   DataDirectory,
   recordRestoreSource,
-  type RequestedCluster,
+  type RequestedClusterTopology,
 } from '../../../cli/local/data-directory.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 
-const unspecified: RequestedCluster = { workers: null, partitions: null, replicationFactor: null };
+const unspecified: RequestedClusterTopology = { workers: null, partitions: null, replicationFactor: null };
 let directory = '';
 
 beforeEach(() => {
@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-function opened(desired: Partial<RequestedCluster> = {}) {
+function opened(desired: Partial<RequestedClusterTopology> = {}) {
   const data = DataDirectory.open(directory, { ...unspecified, ...desired }, { partitions: 256, workers: 4 });
   data.close();
   return { workers: data.workers, ...data.metadata };
@@ -40,13 +40,13 @@ describe('restoring a backup into a local data directory', () => {
   it('can resume only with the same backup, and is rejected once the directory contains a cluster', () => {
     recordRestoreSource(directory, 'one');
     makeWorkers(4);
-    expect(() => checkRestore(directory, 'another')).toThrow('unfinished restore of another backup');
+    expect(() => checkRestoreAllowed(directory, 'another')).toThrow('unfinished restore of another backup');
     makeRing();
-    expect(() => checkRestore(directory, 'one')).not.toThrow();
+    expect(() => checkRestoreAllowed(directory, 'one')).not.toThrow();
     const data = DataDirectory.open(directory, unspecified, { partitions: 256, workers: 4 });
     data.markRestored();
     data.close();
-    expect(() => checkRestore(directory, 'one')).toThrow(
+    expect(() => checkRestoreAllowed(directory, 'one')).toThrow(
       'already contains a cluster: choose a new directory',
     );
   });

@@ -1,10 +1,10 @@
 /** Checks that the launcher's startup message claims no more fault tolerance than the cluster has. */
 import { describe, expect, it } from '@jest/globals';
-import { formatFullyReplicatedNotice, formatWelcome, type WelcomeInput } from '../../../cli/local/welcome.js';
+import { formatFullyReplicatedNotice, formatWelcomeMessage, type WelcomeMessageInput } from '../../../cli/local/welcome.js';
 
-function processes(workers: number): WelcomeInput[] {
+function processes(workers: number): WelcomeMessageInput[] {
   const url = 'http://h:1';
-  const started = Array.from({ length: workers }, (_, index): WelcomeInput => {
+  const started = Array.from({ length: workers }, (_, index): WelcomeMessageInput => {
     return { pid: 101 + index, plan: { role: 'worker', url } };
   });
   return [{ pid: 100, plan: { role: 'controller', url } }, ...started];
@@ -13,7 +13,7 @@ function processes(workers: number): WelcomeInput[] {
 describe('the launcher’s welcome message', () => {
   it('suggests killing a worker when that is safe', () => {
     const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
-    const text = formatWelcome(processes(4), view, 'here');
+    const text = formatWelcomeMessage(processes(4), view, 'here');
     expect(text).toContain('No data is lost:\n\n  kill -9 101\n');
     expect(text).not.toContain('three replicas');
   });
@@ -35,7 +35,7 @@ describe('the launcher’s welcome message', () => {
   ])(
     'shows a warning instead of suggesting to kill a worker for %i workers with %s',
     (workers, message, waitingFor, expected) => {
-      const text = formatWelcome(
+      const text = formatWelcomeMessage(
         processes(workers),
         { message, waitingFor, isFullyReplicated: false },
         'here',
@@ -48,7 +48,7 @@ describe('the launcher’s welcome message', () => {
   it('adds a bearer token to the examples when access control is enabled', () => {
     const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
     const requests = (hasRules: boolean) =>
-      formatWelcome(processes(4), view, 'here', { requiresToken: hasRules }).match(
+      formatWelcomeMessage(processes(4), view, 'here', { requiresToken: hasRules }).match(
         /curl.* -H "Authorization: Bearer /g,
       );
     expect([requests(true)?.length, requests(false)]).toEqual([3, null]);
@@ -56,7 +56,7 @@ describe('the launcher’s welcome message', () => {
 
   it('shows commands for use from the host when running in a container', () => {
     const view = { message: 'fully replicated', waitingFor: null, isFullyReplicated: true };
-    const text = formatWelcome(processes(4), view, '/data', { container: '4f1c' });
+    const text = formatWelcomeMessage(processes(4), view, '/data', { container: '4f1c' });
     expect(text).toContain(`\n  docker exec 4f1c sh -c 'kill -9 101'\n`);
     expect(text).toContain('-v kvorum:/data');
     expect(formatFullyReplicatedNotice(processes(3), '4f1c')).toContain(

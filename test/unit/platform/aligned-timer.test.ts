@@ -1,12 +1,12 @@
 /** Tests timers that are aligned across all processes on a host, so that an idle host wakes rarely. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { msToAlignedTime, startAlignedTimer } from '../../../platform/time/aligned-timer.js';
+import { msUntilNextAlignedTick, startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import { Ticker } from '../../../platform/time/ticker.js';
 
-describe('msToAlignedTime', () => {
+describe('msUntilNextAlignedTick', () => {
   it('returns the delay until the next multiple of the period that is at least a quarter period away', () => {
     for (let wall = 1_000_000; wall < 1_000_500; wall += 1) {
-      const wait = msToAlignedTime(250, wall);
+      const wait = msUntilNextAlignedTick(250, wall);
       expect((wall + wait) % 250).toBe(0);
       expect(wait).toBeGreaterThanOrEqual(62.5);
       expect(wait).toBeLessThan(312.5);

@@ -8,7 +8,7 @@ import { kubernetesSettings } from '../../../operator/kubernetes/settings.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
 import {
   deprecatedSettings,
-  withDeprecatedVariables,
+  addDeprecatedEnvAliases,
 } from '../../../platform/configuration/deprecated-settings.js';
 import {
   environmentVariableName,
@@ -70,7 +70,7 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
   });
 
   it('a renamed setting is passed to pods under both its new and its deprecated name without causing a warning', () => {
-    const variables = withDeprecatedVariables({ [environmentVariableName(name)]: text });
+    const variables = addDeprecatedEnvAliases({ [environmentVariableName(name)]: text });
     expect(variables[environmentVariableName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
     expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });
   });

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
-import { socketReadCount } from '../../../platform/shared-read-buffer.js';
+import { socketReadCounter } from '../../../platform/shared-read-buffer.js';
 import { checksum } from '../../../platform/checksum.js';
 import { createLogger, type Logger } from '../../../platform/logger.js';
 import { Shutdown } from '../../../platform/shutdown.js';
@@ -79,7 +79,7 @@ describe('EndOfTickScheduler', () => {
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));
     await waitIterations(1);
-    socketReadCount.count += 1;
+    socketReadCounter.count += 1;
     await waitIterations(1);
     expect(ended).toEqual([]);
     await waitIterations(1);
@@ -87,7 +87,7 @@ describe('EndOfTickScheduler', () => {
     endOfTick.flush(() => ended.push('second'));
     let count = 0;
     for (; ended.length < 2 && count < 100; count += 1) {
-      socketReadCount.count += 1;
+      socketReadCounter.count += 1;
       await waitIterations(1);
     }
     expect(count).toBeGreaterThan(2);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { latestFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat } from '../../../core/ring/data-format.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import {
   formatBootId,
@@ -21,7 +21,7 @@ describe('the boot ID of a worker', () => {
   });
 
   it('advertises the latest data format', () => {
-    expect(hasCapability(formatBootId('3f9c', '', localCapabilities), `format${latestFormat()}`)).toBe(true);
+    expect(hasCapability(formatBootId('3f9c', '', localCapabilities), `format${latestDataFormat()}`)).toBe(true);
   });
 
   it('fits its wire field with the longest deployment ID and all capabilities', () => {

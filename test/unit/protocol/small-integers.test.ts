@@ -5,8 +5,8 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { serialize } from 'node:v8';
-import { toSmallInteger } from '../../../core/protocol/wire/big-endian.js';
-import { encodeEntry, entryContent, parseEntry } from '../../../core/protocol/wire/entry.js';
+import { toV8SmallInteger } from '../../../core/protocol/wire/big-endian.js';
+import { encodeEntry, decodeEntryContent, parseEntry } from '../../../core/protocol/wire/entry.js';
 import { unpackEntries, packEntries } from '../../../node/storage/entry-batch.js';
 
 /**
@@ -33,27 +33,27 @@ const entry = encodeEntry(
 );
 
 describe('V8’s small integer representation', () => {
-  it('is used for the result of toSmallInteger, even if the input was stored as a float', () => {
+  it('is used for the result of toV8SmallInteger, even if the input was stored as a float', () => {
     const [float = 0] = Float64Array.of(7);
     expect(isSmall(7)).toBe(true);
     expect(isSmall(float)).toBe(false);
-    expect(isSmall(toSmallInteger(float))).toBe(true);
+    expect(isSmall(toV8SmallInteger(float))).toBe(true);
   });
 
   it('preserves the numeric value', () => {
     const any = fc.oneof(fc.integer(), fc.maxSafeNat(), fc.double({ noNaN: true }));
-    fc.assert(fc.property(any, (value) => expect(toSmallInteger(value) === value).toBe(true)));
+    fc.assert(fc.property(any, (value) => expect(toV8SmallInteger(value) === value).toBe(true)));
     for (const value of [2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32, 2 ** 53 - 1, 0.5, -0.5, Infinity])
-      expect(toSmallInteger(value)).toBe(value);
-    expect(toSmallInteger(-0)).toBe(0);
-    expect(toSmallInteger(NaN)).toBeNaN();
+      expect(toV8SmallInteger(value)).toBe(value);
+    expect(toV8SmallInteger(-0)).toBe(0);
+    expect(toV8SmallInteger(NaN)).toBeNaN();
   });
 
   it('is used for the epoch and sequence number of parsed and unpacked entries', () => {
     const parsed = parseEntry(entry.bytes, checksum);
     expect(parsed).toEqual(entry);
     const [unpacked] = unpackEntries(packEntries([parsed]));
-    for (const { epoch, seq } of [parsed, entryContent(parsed).version, unpacked ?? { epoch: 0.5, seq: 0.5 }])
+    for (const { epoch, seq } of [parsed, decodeEntryContent(parsed).version, unpacked ?? { epoch: 0.5, seq: 0.5 }])
       expect([isSmall(epoch), isSmall(seq)]).toEqual([true, true]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { ApplySchedule } from '../../../core/replication/table/apply-schedule.js';
+import { LogApplySchedule } from '../../../core/replication/table/apply-schedule.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 const everyMs = 2_000;
@@ -14,7 +14,7 @@ function ringOf(...ids: string[]): RingRecord {
  * Returns the offsets within one period, from an arbitrary start, at which the worker's apply slot begins.
  */
 function turnsWithin(id: string, ring: RingRecord | null): number[] {
-  const turns = new ApplySchedule(id, everyMs);
+  const turns = new LogApplySchedule(id, everyMs);
   const from = 1_700_000_000_123;
   const found = [];
   let before = turns.at(from, ring);
@@ -42,7 +42,7 @@ describe('the staggered schedule for applying log entries', () => {
   });
 
   it('adapts when the ring configuration changes', () => {
-    const turns = new ApplySchedule('b', everyMs);
+    const turns = new LogApplySchedule('b', everyMs);
     const wall = 1_700_000_001_000;
     expect(turns.at(wall, ringOf('a', 'b'))).toBe(turns.at(wall, ringOf('b')) + 1);
   });

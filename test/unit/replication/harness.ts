@@ -7,21 +7,21 @@ import type { ConfigurationKind } from '../../../core/protocol/model/configurati
 import { assert } from '../../../core/assert.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
-import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
-import { entryContent, type Entry } from '../../../core/protocol/wire/entry.js';
-import { recordIdScope } from '../../../core/protocol/model/idempotency.js';
-import type { LogCommand, LogResult, RecoveredReplica } from '../../../core/protocol/messages/log-command.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/entry.js';
+import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
+import type { LogWriterCommand, LogWriterResult, RecoveredReplica } from '../../../core/protocol/messages/log-command.js';
 import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import type { RangeRead, TableRange } from '../../../core/protocol/messages/range-read.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { ReadMode } from '../../../core/replication/primary/read-lease.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
-import { oldestFormat } from '../../../core/ring/data-format.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
-import type { PolicyStore, IdempotencyRecord, Table } from '../../../node/ports.js';
+import type { PolicyStore, IdempotencyRecord, KeyValueTable } from '../../../node/ports.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/replica/worker.js';
 import { emptyReplica } from './empty-replica.js';
@@ -86,7 +86,7 @@ export class ScriptedWorker {
   readonly dropped: number[] = [];
   copiesOpened = 0;
   readonly checkpoints: ((synced: { partition: number; seq: number }[]) => void)[] = [];
-  private readonly log: { commands: LogCommand[]; done: (results: LogResult[]) => void }[] = [];
+  private readonly log: { commands: LogWriterCommand[]; done: (results: LogWriterResult[]) => void }[] = [];
   private deferred: (() => void)[] = [];
   private ringVersion = 0;
 
@@ -165,13 +165,13 @@ export class ScriptedWorker {
     });
   }
 
-  private table(): Table {
+  private table(): KeyValueTable {
     return {
       get: (_partition, key) => this.lookUp(key),
       has: (_partition, key) => this.lookUp(key) !== null,
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partition, read) => this.rangeOf(read),
-      getIdempotencyRecord: (_partition, recordId) => this.replies.get(recordIdScope(recordId)) ?? null,
+      getIdempotencyRecord: (_partition, recordId) => this.replies.get(idempotencyLookupId(recordId)) ?? null,
       apply: (batches, _dataFormat, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
         this.transactions.push(entries.length);
@@ -209,7 +209,7 @@ export class ScriptedWorker {
     return this.rows.get(textOf.decode(key)) ?? null;
   }
 
-  private rangeOf(read: RangeRead): TableRange | 'corrupt' {
+  private rangeOf(read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     const rows = [...this.rows].map(([key, { version, contentType, value }]) => {
       const row = { key: new TextEncoder().encode(key), ...version, contentType, value, corrupt: false };
       return [key, row] as const;
@@ -219,9 +219,9 @@ export class ScriptedWorker {
 
   private show(applied: Entry): void {
     this.tableSeq = applied.seq;
-    const content = entryContent(applied);
-    this.replies.set(recordIdScope(content.idempotencyKey), { ...content, kind: 'put' });
-    for (const { kind, key, version, contentType, value } of entryChanges(applied)) {
+    const content = decodeEntryContent(applied);
+    this.replies.set(idempotencyLookupId(content.idempotencyKey), { ...content, kind: 'put' });
+    for (const { kind, key, version, contentType, value } of decodeLogEntryChanges(applied)) {
       if (kind === 'put') this.rows.set(textOf.decode(key), { version, contentType, value });
       else this.rows.delete(textOf.decode(key));
     }
@@ -234,7 +234,7 @@ export class ScriptedWorker {
   }
 
   /** Returns the types of the pending log commands, in order. */
-  waiting(): LogCommand['type'][] {
+  waiting(): LogWriterCommand['type'][] {
     return this.log.flatMap(({ commands }) => commands.map(({ type }) => type));
   }
 
@@ -382,7 +382,7 @@ export class ScriptedWorker {
     const primary = { id: 'a', storeId: 'store-a', bootCount: 1 };
     const record: PartitionRecord = { attempt: changed.epoch, primary, voters, learners: [], ...changed };
     const ring: RingRecord = {
-      formatVersion: oldestFormat,
+      formatVersion: oldestDataFormat,
       clusterId: 'test',
       version: this.ringVersion,
       epochCounter: 100,

@@ -1,16 +1,16 @@
 /** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
 import { describe, expect, it } from '@jest/globals';
-import { rewriteValueEpoch } from '../../../core/backup/version-rewrite.js';
-import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { rewriteExpiryRecordEpoch } from '../../../core/backup/version-rewrite.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import {
-  attemptsKey,
-  attemptsExpiryName,
-  attemptsRetentionMs,
+  jobAttemptCountKey,
+  jobAttemptsExpiryName,
+  jobAttemptCountRetentionMs,
   parseJobRecord,
 } from '../../../core/protocol/model/job-records.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { claimKey, originalJobKey } from '../../../core/protocol/model/queue.js';
+import { jobClaimRecordKey, deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import {
   backoffMs,
   decodeRetryPolicy,
@@ -39,7 +39,7 @@ function resultOf(outcome: WriteOutcome) {
 
 function lastChanges({ a: { replica } }: Queue) {
   const entry = replica.log.entryAt(replica.log.lastSeq);
-  return entry === undefined ? [] : entryChanges(entry);
+  return entry === undefined ? [] : decodeLogEntryChanges(entry);
 }
 
 /** Returns the value that the last entry wrote to a key. */
@@ -53,7 +53,7 @@ function written(queue: Queue, key: Uint8Array): Uint8Array {
 function storedKeys(queue: Queue): string[] {
   queue.apply();
   const keys = new Set<string>();
-  for (const { kind, key } of queue.a.applied.flatMap(entryChanges))
+  for (const { kind, key } of queue.a.applied.flatMap(decodeLogEntryChanges))
     keys[kind === 'put' ? 'add' : 'delete'](textOf(key));
   return [...keys];
 }
@@ -124,9 +124,9 @@ describe('the delivery attempt count of a job', () => {
     queue.release(job);
     const due = lastChanges(queue).findLast(({ key }) => key[1] === 0x74)?.key ?? flag;
     const { at, key } = parseExpiryIndexKey(due);
-    expect(key).toEqual(attemptsExpiryName(Buffer.from(job)));
+    expect(key).toEqual(jobAttemptsExpiryName(Buffer.from(job)));
     queue.remove(job);
-    queue.a.replica.logTimeAtZero += attemptsRetentionMs;
+    queue.a.replica.logTimeAtZero += jobAttemptCountRetentionMs;
     queue.do({ type: 'end', key, by: at });
     expect(storedKeys(queue)).toEqual([]);
   });
@@ -135,9 +135,9 @@ describe('the delivery attempt count of a job', () => {
     const queue = new Queue();
     const job = Buffer.from(queue.append());
     queue.claim(1_000, { maxAttempts: 7 });
-    const claimed = rewriteValueEpoch(claimKey(job), written(queue, claimKey(job)), 80);
+    const claimed = rewriteExpiryRecordEpoch(jobClaimRecordKey(job), written(queue, jobClaimRecordKey(job)), 80);
     queue.release(job.toString());
-    const available = rewriteValueEpoch(attemptsKey(job), written(queue, attemptsKey(job)), 80);
+    const available = rewriteExpiryRecordEpoch(jobAttemptCountKey(job), written(queue, jobAttemptCountKey(job)), 80);
     const restored = { attempts: 1, version: { epoch: 80 } };
     expect(parseJobRecord(claimed)).toMatchObject({ ...restored, delivery: { policy: { maxAttempts: 7 } } });
     expect(parseJobRecord(available)).toMatchObject(restored);
@@ -151,7 +151,7 @@ describe('the retry backoff of a job', () => {
     const delays = [1, 2, 3, 4].map(() => {
       queue.claim(30_000, { retryAfterMs: 300, maxRetryAfterMs: 1_500 });
       queue.do(operation('defer', job, { by: 1_000, value: flag }));
-      const { ttlMs } = parseExpiryRecord(written(queue, claimKey(Buffer.from(job))));
+      const { ttlMs } = parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job))));
       expect(queue.claim()).toBeUndefined();
       expire(queue, job);
       return ttlMs;
@@ -271,14 +271,14 @@ describe('the dead-letter queue', () => {
     queue.put('{jobs}:owner');
     queue.transact([operation('put', job), operation('tie', job, { value: Buffer.from('{jobs}:owner') })]);
     expect(deadLetter(queue)).toBe('not dead-lettered');
-    expect(parseExpiryRecord(written(queue, claimKey(Buffer.from(job)))).ttlMs).toBe(900_000);
+    expect(parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job)))).ttlMs).toBe(900_000);
     expect(storedKeys(queue)).toContain(job);
   });
 
   it.each(['{a}/x', '{a}/~dead/x', '{a~dead/}/x~1-1', '~dead/{a}/x~1-1'])(
     'has no original key for %s',
     (key) => {
-      expect(originalJobKey(Buffer.from(key))).toBeNull();
+      expect(deadLetterToJobKey(Buffer.from(key))).toBeNull();
     },
   );
 });

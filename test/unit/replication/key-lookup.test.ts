@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
-import { transactionOperation } from '../../../node/service/store-operations.js';
+import { encodeTransactionWrite } from '../../../node/service/store-operations.js';
 import { KeyLookup } from '../../../node/replica/key-lookup.js';
 
 const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Array(100) };
@@ -19,7 +19,7 @@ it.each<[TransactionOperation['type'], number]>([
   const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
   const rows = stored.transactionRows(
     0,
-    transactionOperation({ conditions: [], operations, reads: [] }, '', defaultLimits),
+    encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
   );
   const found = rows instanceof Map ? rows.get('a') : null;
   expect([found?.version, found?.value.length]).toEqual([row.version, bytes]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { entryLogTime } from '../../../core/protocol/wire/entry.js';
+import { readEntryTimestamp } from '../../../core/protocol/wire/entry.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
 
@@ -10,7 +10,7 @@ const entryTime = 1;
 function timeOfWrite(worker: ScriptedWorker): number {
   worker.write('key');
   const [latest] = worker.replica.log.tail.slice(-1);
-  return latest === undefined ? NaN : entryLogTime(latest);
+  return latest === undefined ? NaN : readEntryTimestamp(latest);
 }
 
 describe('the clock that timestamps log entries', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { PartitionLog, type SyncCommand } from '../../../core/replication/state/partition-log.js';
+import { PartitionLog, type SyncLogToLeaderCommand } from '../../../core/replication/state/partition-log.js';
 import { emptyReplica } from './empty-replica.js';
 import { entry } from './harness.js';
 
@@ -16,7 +16,7 @@ function applyAll(log: PartitionLog, throughSeq: number): void {
   log.markApplied(throughSeq);
 }
 
-const sync = (cutTo: number, seqs: number[], copy: SyncCommand['snapshot'] = null): SyncCommand => ({
+const sync = (cutTo: number, seqs: number[], copy: SyncLogToLeaderCommand['snapshot'] = null): SyncLogToLeaderCommand => ({
   type: 'sync',
   partition: 0,
   epoch: 2,

@@ -1,9 +1,9 @@
 /** A scripted primary with one queue. */
 import { expect } from '@jest/globals';
 import { parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
-import { entryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { jobOfClaim } from '../../../core/protocol/model/queue.js';
+import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
 import {
   defaultRetryPolicy,
   encodeRetryPolicy,
@@ -80,12 +80,12 @@ export class Queue {
   dueAt(): number {
     const { log } = this.a.replica;
     const entry = log.entryAt(log.lastSeq);
-    const changes = entry === undefined ? [] : entryChanges(entry);
+    const changes = entry === undefined ? [] : decodeLogEntryChanges(entry);
     const due = changes.filter(({ kind, key }) => kind === 'put' && key[1] === 0x74);
     const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) =>
       parseExpiryIndexKey(change.key),
     );
-    expect(textOf(jobOfClaim(key) ?? key)).toContain(name);
+    expect(textOf(claimNameToJobKey(key) ?? key)).toContain(name);
     return at;
   }
 

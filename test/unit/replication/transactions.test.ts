@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { findKeyChange, entryChanges, packChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { findKeyChange, decodeLogEntryChanges, encodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
 import { encodeEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
 import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { Row, WriteOutcome } from '../../../core/protocol/model/operation.js';
@@ -15,7 +15,7 @@ import {
   evaluateTransaction,
   type EvaluatedTransaction,
 } from '../../../core/replication/primary/transactions.js';
-import type { Leader } from '../../../core/replication/state/leader.js';
+import type { LeaderState } from '../../../core/replication/state/leader.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { put, ScriptedWorker } from './harness.js';
 
@@ -29,7 +29,7 @@ function evaluateOn(
   operations: TransactionOperation[],
   reads: Buffer[],
 ): EvaluatedTransaction {
-  const leader = { unapplied: new Map() } as unknown as Leader;
+  const leader = { unapplied: new Map() } as unknown as LeaderState;
   const request = { conditions: [], operations, reads };
   return evaluateTransaction({} as Replica, leader, request, stored, {
     logTime: 5,
@@ -45,7 +45,7 @@ function entryOf(value: Uint8Array): Entry {
 it('a transaction’s log entry is unpacked only once for multiple key lookups', () => {
   const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('1') } as const;
   const changes = ['a', 'b'].map((key) => ({ ...change, key: Buffer.from(key) }));
-  const entry = entryOf(packChanges(changes, new Uint8Array(0)));
+  const entry = entryOf(encodeLogEntryChanges(changes, new Uint8Array(0)));
   expect(toKeyString(findKeyChange(entry, 'b').key)).toBe('b');
   expect(findKeyChange(entry, 'b')).toBe(findKeyChange(entry, 'b'));
 });
@@ -64,7 +64,7 @@ it('the largest allowed transaction fits in one log entry, even if every key has
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);
     expect(
-      entryChanges(entryOf(packChanges(evaluated.changes, evaluated.kept ?? evaluated.result))),
+      decodeLogEntryChanges(entryOf(encodeLogEntryChanges(evaluated.changes, evaluated.kept ?? evaluated.result))),
     ).toHaveLength(evaluated.changes.length);
   }
 });

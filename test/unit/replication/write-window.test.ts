@@ -1,6 +1,6 @@
 /** Checks that the limit on in-flight write bytes adapts to disk and peer throughput. */
 import { describe, expect, it } from '@jest/globals';
-import { WriteWindow } from '../../../core/replication/primary/write-window.js';
+import { WriteCongestionWindow } from '../../../core/replication/primary/write-window.js';
 
 const valueBytes = 1024 * 1024;
 const targetMs = 250;
@@ -10,7 +10,7 @@ const targetMs = 250;
  * minute.
  */
 function inFlightAt(valuesPerSecond: number): number {
-  const window = new WriteWindow(targetMs);
+  const window = new WriteCongestionWindow(targetMs);
   const inFlight: number[] = [];
   let freeAt = 0;
   for (let now = 0; now < 60_000; now += 1) {
@@ -41,7 +41,7 @@ describe('the adaptive limit on the bytes of large writes in flight', () => {
 
   it('admits a write of any size if no other write is in flight', () => {
     expect(inFlightAt(0.5)).toBeGreaterThan(0);
-    const window = new WriteWindow(targetMs);
+    const window = new WriteCongestionWindow(targetMs);
     expect(window.fits(100 * valueBytes)).toBe(true);
     window.began(100 * valueBytes, 0);
     expect(window.fits(1)).toBe(false);
@@ -50,7 +50,7 @@ describe('the adaptive limit on the bytes of large writes in flight', () => {
   });
 
   it('shrinks only once for a group of slow commits, and resets after an idle period', () => {
-    const window = new WriteWindow(targetMs);
+    const window = new WriteCongestionWindow(targetMs);
     const capacityAt = (now: number) => {
       let count = 0;
       for (; window.fits(valueBytes); count += 1) window.began(valueBytes, now);

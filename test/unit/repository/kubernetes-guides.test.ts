@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { parse } from 'yaml';
-import { accessSpec } from '../../../platform/access/access-schema.js';
+import { accessSpecSchema } from '../../../platform/access/access-schema.js';
 import {
   helmValuesErrors,
   manifestErrors,
@@ -22,7 +22,7 @@ function documentErrors(text: string): string[] {
   const document = parse(text) as Fields;
   if (document.kind === undefined) return helmValuesErrors(document);
   if (document.apiVersion === 'v1') return [];
-  const policyErrors = accessSpec.safeParse(document.spec).error?.issues.map(({ message }) => message) ?? [];
+  const policyErrors = accessSpecSchema.safeParse(document.spec).error?.issues.map(({ message }) => message) ?? [];
   // The policy file of a local cluster does not name a KvorumCluster.
   return [...policyErrors, ...(text.includes('tokenSha256') ? [] : manifestErrors(document))];
 }

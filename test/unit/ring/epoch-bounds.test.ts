@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import {
   wallClockToEpoch,
-  epochsMax,
+  maxEpochNumber,
   isEpochInRange,
   maxEpochJump,
   epochWrapSize,
@@ -35,7 +35,7 @@ describe('an epoch is out of range', () => {
   it.each([
     ['far above both the clock and the known epoch', now + maxEpochJump + 1, 7, today],
     ['at the maximum safe integer, even with an unset clock', Number.MAX_SAFE_INTEGER, now, 0],
-    ['at the upper limit of all epochs', epochsMax, now, today],
+    ['at the upper limit of all epochs', maxEpochNumber, now, today],
   ])('%s', (_title, epoch, known, wall) => {
     expect(isEpochInRange(epoch, known, wall)).toBe(false);
   });

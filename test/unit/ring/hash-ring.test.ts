@@ -1,11 +1,11 @@
 /** Checks that lazily computed preference lists match those computed in full. */
 import { describe, expect, it } from '@jest/globals';
-import { HashRing, type WorkerPreference } from '../../../core/ring/hash-ring.js';
+import { HashRing, type WorkerPreferenceOrder } from '../../../core/ring/hash-ring.js';
 
 const partitionCount = 32;
 const idsOf = (workers: number) => Array.from({ length: workers }, (_, index) => `worker-${index}`);
 
-function wholeOrder(preference: WorkerPreference): number[] {
+function wholeOrder(preference: WorkerPreferenceOrder): number[] {
   const order: number[] = [];
   for (let worker = preference.at(0); worker !== undefined; worker = preference.at(order.length)) {
     order.push(worker);

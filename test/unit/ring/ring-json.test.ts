@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/wire/ring-codec.js';
-import { addTestFormat, latestFormat } from '../../../core/ring/data-format.js';
+import { registerTestDataFormat, latestDataFormat } from '../../../core/ring/data-format.js';
 import {
   formatRing,
   ObsoleteRingError,
@@ -81,8 +81,8 @@ describe('the ring configuration as JSON', () => {
   });
 
   it('is rejected by a release that lacks its data format', () => {
-    const removeTestFormat = addTestFormat('99.0.0');
-    const newer = { ...record, formatVersion: latestFormat() };
+    const removeTestFormat = registerTestDataFormat('99.0.0');
+    const newer = { ...record, formatVersion: latestDataFormat() };
     try {
       expect(parseRing(formatRing(newer))).toEqual(newer);
     } finally {
@@ -96,7 +96,7 @@ describe('the ring configuration as JSON', () => {
       ['', 'the ring is not valid JSON'],
       ['[]', 'ring is not an object'],
       [
-        changed((copy) => Object.assign(copy, { formatVersion: latestFormat() + 2, more: 1 })),
+        changed((copy) => Object.assign(copy, { formatVersion: latestDataFormat() + 2, more: 1 })),
         /newer release wrote it/,
       ],
       [

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { operationsOfPut } from '../../../node/service/store-operations.js';
+import { buildPutOperations } from '../../../node/service/store-operations.js';
 import type { Put } from '../../../node/service/write.js';
 
 const put: Put = {
@@ -9,7 +9,7 @@ const put: Put = {
 };
 
 it('a put without a `notBefore` time is not delayed, even if the wall clock is before 1970', () => {
-  const typesOf = (write: Put) => operationsOfPut(write, -5_000).map(({ type }) => type);
+  const typesOf = (write: Put) => buildPutOperations(write, -5_000).map(({ type }) => type);
   expect(typesOf(put)).toEqual(['put', 'expire']);
   expect(typesOf({ ...put, notBeforeMs: 0 })).toEqual(['put', 'expire', 'defer']);
 });

@@ -2,16 +2,16 @@
 import { describe, expect, it } from '@jest/globals';
 import {
   buildStatusSnapshot,
-  type ControlSnapshot,
+  type ControllerStatusSnapshot,
 } from '../../../core/control/status/build-status-snapshot.js';
-import type { ControllerView } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { parsePartition } from '../../../core/status-snapshot/partition-encoding.js';
+import { decodePartitionSnapshot } from '../../../core/status-snapshot/partition-encoding.js';
 import { report, PlannerFixture } from '../control/planner-fixture.js';
 
 const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 
-function healthOf(fixture: PlannerFixture, change: Partial<ControllerView> = {}): ControllerView {
+function healthOf(fixture: PlannerFixture, change: Partial<ControllerStatusInput> = {}): ControllerStatusInput {
   const view = fixture.view();
   const { now, record, workers } = view;
   return {
@@ -31,18 +31,18 @@ function healthOf(fixture: PlannerFixture, change: Partial<ControllerView> = {})
   };
 }
 
-function seen(change?: (fixture: PlannerFixture) => void): ControlSnapshot {
+function seen(change?: (fixture: PlannerFixture) => void): ControllerStatusSnapshot {
   return buildStatusSnapshot(healthOf(new PlannerFixture(change)));
 }
 
-function stateOf(snapshot: ControlSnapshot): string {
-  return parsePartition(snapshot.partitions[0] ?? '').state;
+function stateOf(snapshot: ControllerStatusSnapshot): string {
+  return decodePartitionSnapshot(snapshot.partitions[0] ?? '').state;
 }
 
 describe('the reported status of a partition', () => {
   it('is fully replicated in a healthy cluster', () => {
     const snapshot = seen();
-    expect(parsePartition(snapshot.partitions[0] ?? '')).toEqual({
+    expect(decodePartitionSnapshot(snapshot.partitions[0] ?? '')).toEqual({
       ...{ state: 'full', moving: false, epoch: 5, primary: 0, voters: [0, 1, 2], learners: [] },
     });
     expect(snapshot.head).toMatchObject({
@@ -146,7 +146,7 @@ describe('the reported status of a partition', () => {
       const followers = fixture.worker('a').replicas.get(0)?.followers ?? [];
       for (const entry of followers) entry.lag = entry.id === 'd' ? 400 : 2;
     });
-    expect(parsePartition(snapshot.partitions[0] ?? '')).toMatchObject({ moving: true, learners: [3] });
+    expect(decodePartitionSnapshot(snapshot.partitions[0] ?? '')).toMatchObject({ moving: true, learners: [3] });
     expect(snapshot.works).toMatchObject([
       { kind: 'copy', worker: 'd', partitions: 1, done: 0, lagEntries: 400 },
     ]);

@@ -4,13 +4,13 @@ import {
   latencyBucketIndex,
   LatencyHistory,
   mergeLatencySlots,
-  timeSlotAt,
-  slotMs,
-  slotsMax,
+  latencySlotIndexAt,
+  latencySlotMs,
+  maxLatencySlots,
 } from '../../../core/status-snapshot/latency-history.js';
 import { ProgressEstimate } from '../../../core/status-snapshot/progress-estimate.js';
 
-const start = 1_700_000_000_000 - (1_700_000_000_000 % slotMs);
+const start = 1_700_000_000_000 - (1_700_000_000_000 % latencySlotMs);
 
 describe('the latency history', () => {
   it('keeps only a fixed number of recent time intervals, and discards older measurements', () => {
@@ -18,15 +18,15 @@ describe('the latency history', () => {
     history.acknowledged(start, 1);
     history.acknowledged(start + 1, 1);
     history.failed(start + 2);
-    const slot = timeSlotAt(start);
+    const slot = latencySlotIndexAt(start);
     expect(history.from(0, start)).toEqual([{ slot, failed: 1, counts: [[latencyBucketIndex(1), 2]] }]);
-    expect(history.from(slot + 1, start + slotMs)).toEqual([]);
-    const later = start + slotsMax * slotMs;
+    expect(history.from(slot + 1, start + latencySlotMs)).toEqual([]);
+    const later = start + maxLatencySlots * latencySlotMs;
     expect(history.from(0, later - 1)).toHaveLength(1);
     expect(history.from(0, later)).toEqual([]);
     history.acknowledged(later, 5);
     expect(history.from(0, later)).toEqual([
-      { slot: slot + slotsMax, failed: 0, counts: [[latencyBucketIndex(5), 1]] },
+      { slot: slot + maxLatencySlots, failed: 0, counts: [[latencyBucketIndex(5), 1]] },
     ]);
   });
 
@@ -44,7 +44,7 @@ describe('the latency history', () => {
     for (let count = 1; count <= 1_000; count += 1) {
       (count % 2 === 0 ? a : b).acknowledged(start, count / 10);
     }
-    const slot = timeSlotAt(start);
+    const slot = latencySlotIndexAt(start);
     const { p50, p99, writes } = mergeLatencySlots(slot, [...a.from(slot, start), ...b.from(slot, start)]);
     expect(writes).toBe(1_000);
     expect(p50 ?? 0).toBeGreaterThan(45);

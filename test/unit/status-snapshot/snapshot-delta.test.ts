@@ -3,10 +3,10 @@ import fc from 'fast-check';
 import type {
   ClusterSnapshot,
   EventSnapshot,
-  LatencySlot,
+  LatencyTimeSlot,
 } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, diffSnapshots } from '../../../core/status-snapshot/snapshot-delta.js';
-import { formatPartition, parsePartition } from '../../../core/status-snapshot/partition-encoding.js';
+import { encodePartitionSnapshot, decodePartitionSnapshot } from '../../../core/status-snapshot/partition-encoding.js';
 import { emptySnapshot } from './snapshots.js';
 
 const event = (id: number): EventSnapshot => ({
@@ -16,7 +16,7 @@ const event = (id: number): EventSnapshot => ({
   reason: 'R',
   text: `event ${id}`,
 });
-const slot = (number: number, writes: number): LatencySlot => ({
+const slot = (number: number, writes: number): LatencyTimeSlot => ({
   slot: number,
   writes,
   failed: 0,
@@ -92,7 +92,7 @@ describe('the text form of a partition', () => {
   it('round-trips', () => {
     fc.assert(
       fc.property(partition, (snapshot) =>
-        expect(parsePartition(formatPartition(snapshot))).toEqual(snapshot),
+        expect(decodePartitionSnapshot(encodePartitionSnapshot(snapshot))).toEqual(snapshot),
       ),
     );
   });

@@ -1,12 +1,12 @@
-/** Tests `SnapshotFeed` with manual timers: on-demand snapshots, resumable deltas and limits. */
+/** Tests `StatusSnapshotFeed` with manual timers: on-demand snapshots, resumable deltas and limits. */
 import { describe, expect, it } from '@jest/globals';
-import type { ControllerView } from '../../../core/control/status/controller-view.js';
-import { latencyBucketIndex, timeSlotAt, slotMs } from '../../../core/status-snapshot/latency-history.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
+import { latencyBucketIndex, latencySlotIndexAt, latencySlotMs } from '../../../core/status-snapshot/latency-history.js';
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
-import { SnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
-import { parseActivity, ActivityPoller } from '../../../operator/status-page/activity-poller.js';
+import { StatusSnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
+import { parseWorkerActivity, ActivityPoller } from '../../../operator/status-page/activity-poller.js';
 import { PlannerFixture } from '../control/planner-fixture.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
@@ -18,7 +18,7 @@ function setUp() {
     () => feed.sendSoon(),
   );
   const polls = { count: 0, blind: false, active: 'me' };
-  const controllerView = (): ControllerView | null => {
+  const controllerView = (): ControllerStatusInput | null => {
     polls.count += 1;
     if (polls.blind) return null;
     const view = fixture.view();
@@ -47,7 +47,7 @@ function setUp() {
     events: () => log.all(),
   };
   const activities = new ActivityPoller(() => Promise.reject(new Error('nobody')), timers);
-  const feed: SnapshotFeed = new SnapshotFeed({ streamId: 'stream', source, activities, timers });
+  const feed: StatusSnapshotFeed = new StatusSnapshotFeed({ streamId: 'stream', source, activities, timers });
   const snapshot = () => JSON.parse(feed.state()) as ClusterSnapshot;
   return { timers, fixture, log, polls, feed, snapshot };
 }
@@ -140,14 +140,14 @@ describe('the write statistics that the status page polls from workers', () => {
   const response = (run: string, slot: number, writes: number) => ({
     worker: 'a',
     bootId: run,
-    slotMs,
+    slotMs: latencySlotMs,
     slots: [{ slot, failed: 1, counts: [[latencyBucketIndex(2), writes]] }],
     disk: { usedBytes: 10, freeBytes: 90 },
   });
 
   it('are summed across workers and restarts, and kept when a worker disappears', async () => {
     const timers = new ManualTimers();
-    const slot = timeSlotAt(timers.wall());
+    const slot = latencySlotIndexAt(timers.wall());
     const responses = new Map<string, unknown>([
       ['http://a', response('run-1', slot, 40)],
       ['http://b', response('run-2', slot, 60)],
@@ -184,13 +184,13 @@ describe('the write statistics that the status page polls from workers', () => {
 
   it('are accepted from a worker of release 0.2.0', () => {
     const { bootId, ...others } = response('boot', 7, 1);
-    expect(parseActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
+    expect(parseWorkerActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
   });
 
   it('are rejected if they are malformed', () => {
     const good = response('run', 7, 1);
-    expect(parseActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
-    expect(parseActivity({ ...good, disk: null })).toMatchObject({ disk: null });
+    expect(parseWorkerActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });
+    expect(parseWorkerActivity({ ...good, disk: null })).toMatchObject({ disk: null });
     const slots = (change: object) => ({ ...good, slots: [{ ...good.slots[0], ...change }] });
     const wrong: unknown[] = [
       null,
@@ -207,6 +207,6 @@ describe('the write statistics that the status page polls from workers', () => {
       slots({ counts: [[1, 0.5]] }),
       slots({ counts: [7] }),
     ];
-    for (const value of wrong) expect(parseActivity(value)).toBeNull();
+    for (const value of wrong) expect(parseWorkerActivity(value)).toBeNull();
   });
 });

@@ -13,10 +13,10 @@ import {
   type Rule,
 } from '../../../ui/data-browser/permissions.js';
 import {
-  availableFormats,
+  availableDisplayFormats,
   formatHexDump,
   prettyPrintJson,
-  keyParts,
+  splitKeyForDisplay,
   detectLineEnding,
   elideMiddle,
   decodeUtf8,
@@ -93,10 +93,10 @@ describe('a value in the data browser', () => {
 
   it('is shown as JSON, text or hex by default, depending on its content', () => {
     const bytesOf = (value: string) => new TextEncoder().encode(value);
-    expect(availableFormats(decodeUtf8(bytesOf('hello')))).toEqual(['text', 'hex']);
-    expect(availableFormats(decodeUtf8(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
-    expect(availableFormats(decodeUtf8(bytesOf('a\0b')))).toEqual(['hex', 'text']);
-    expect(availableFormats(decodeUtf8(Uint8Array.of(0xff, 0xfe)))).toEqual(['hex']);
+    expect(availableDisplayFormats(decodeUtf8(bytesOf('hello')))).toEqual(['text', 'hex']);
+    expect(availableDisplayFormats(decodeUtf8(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
+    expect(availableDisplayFormats(decodeUtf8(bytesOf('a\0b')))).toEqual(['hex', 'text']);
+    expect(availableDisplayFormats(decodeUtf8(Uint8Array.of(0xff, 0xfe)))).toEqual(['hex']);
     expect(formatHexDump(bytesOf('0123456789abcdef\n!'))).toBe(
       '000000  30 31 32 33 34 35 36 37  38 39 61 62 63 64 65 66  0123456789abcdef\n' +
         `000010  0a 21${' '.repeat(45)}.!`,
@@ -115,13 +115,13 @@ describe('a value in the data browser', () => {
 
 it('the data browser shows invisible characters in keys as code points', () => {
   const shown = (key: string) =>
-    keyParts(key)
+    splitKeyForDisplay(key)
       .map(({ text: part, isCode }) => (isCode ? `<${part}>` : part))
       .join('');
   expect(shown(' a  b ')).toBe('<U+0020>a  b<U+0020>');
   expect(shown('a\u202eb\u200b\n')).toBe('a<U+202E>b<U+200B><U+000A>');
   expect(shown('naïve/ключ/🔑')).toBe('naïve/ключ/🔑');
-  fc.assert(fc.property(text, (key) => expect(keyParts(key).every((part) => part.text !== '')).toBe(true)));
+  fc.assert(fc.property(text, (key) => expect(splitKeyForDisplay(key).every((part) => part.text !== '')).toBe(true)));
 });
 
 describe('the permissions shown in the data browser', () => {

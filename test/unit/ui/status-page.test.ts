@@ -4,14 +4,14 @@ import fc from 'fast-check';
 import type { PartitionSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { locateKey } from '../../../ui/status/key-location.js';
-import { latencyToY, latencyScale, contiguousRanges, tickLabel } from '../../../ui/status/latency-scale.js';
+import { latencyToY, latencyScale, splitAtLatencyGaps, formatLatencyTick } from '../../../ui/status/latency-scale.js';
 import {
-  center,
-  nextPartition,
-  pointAt,
-  consecutiveRuns,
-  segmentAt,
-  segmentsMax,
+  ringCenterCoordinate,
+  partitionAfterKeyPress,
+  pointOnCircle,
+  findMatchingIndexRanges,
+  segmentIndexAtPoint,
+  maxRingSegments,
   groupIntoSegments,
   segmentStartAngle,
 } from '../../../ui/status/ring-geometry.js';
@@ -19,7 +19,7 @@ import {
   formatBackupStatus,
   describePartition,
   operationProgress,
-  shortName,
+  abbreviateWorkerId,
   operationDescription,
   operationTitle,
 } from '../../../ui/status/state-labels.js';
@@ -40,33 +40,33 @@ describe('the ring diagram', () => {
         const partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
         const segments = groupIntoSegments(partitions);
         const count = segments.length;
-        expect(count).toBeLessThanOrEqual(segmentsMax);
+        expect(count).toBeLessThanOrEqual(maxRingSegments);
         expect(segments.flat()).toEqual(partitions);
         const index = Math.floor(share * count);
-        const [x, y] = pointAt(segmentStartAngle(index + 0.5, count), 150);
-        expect(segmentAt(x, y, count)).toBe(index);
+        const [x, y] = pointOnCircle(segmentStartAngle(index + 0.5, count), 150);
+        expect(segmentIndexAtPoint(x, y, count)).toBe(index);
       }),
     );
-    expect(segmentAt(center, 10, 256)).toBeNull();
-    expect(segmentAt(center + 100, center, 0)).toBeNull();
+    expect(segmentIndexAtPoint(ringCenterCoordinate, 10, 256)).toBeNull();
+    expect(segmentIndexAtPoint(ringCenterCoordinate + 100, ringCenterCoordinate, 0)).toBeNull();
   });
 
   it('merges adjacent segments', () => {
     const row = [true, true, false, true];
-    expect(consecutiveRuns(row.length, (index) => row[index] === true)).toEqual([
+    expect(findMatchingIndexRanges(row.length, (index) => row[index] === true)).toEqual([
       { from: 0, to: 2 },
       { from: 3, to: 4 },
     ]);
-    expect(consecutiveRuns(0, () => true)).toEqual([]);
+    expect(findMatchingIndexRanges(0, () => true)).toEqual([]);
   });
 
   it('supports keyboard navigation with wraparound', () => {
-    expect(nextPartition('ArrowRight', -1, 255)).toBe(0);
-    expect(nextPartition('ArrowRight', 255, 255)).toBe(0);
-    expect(nextPartition('ArrowLeft', 0, 255)).toBe(255);
-    expect(nextPartition('PageUp', 3, 255)).toBe(19);
-    expect(nextPartition('End', 3, 255)).toBe(255);
-    expect(nextPartition('a', 3, 255)).toBeNull();
+    expect(partitionAfterKeyPress('ArrowRight', -1, 255)).toBe(0);
+    expect(partitionAfterKeyPress('ArrowRight', 255, 255)).toBe(0);
+    expect(partitionAfterKeyPress('ArrowLeft', 0, 255)).toBe(255);
+    expect(partitionAfterKeyPress('PageUp', 3, 255)).toBe(19);
+    expect(partitionAfterKeyPress('End', 3, 255)).toBe(255);
+    expect(partitionAfterKeyPress('a', 3, 255)).toBeNull();
   });
 });
 
@@ -108,11 +108,11 @@ describe('the latency chart', () => {
     expect(latencyScale([slot(1, 1, 1)])).toEqual({ low: 0, high: 1 });
     expect(latencyToY(10, { low: 0, high: 2 })).toBeCloseTo(0.5);
     expect([latencyToY(0, { low: 0, high: 2 }), latencyToY(1e9, { low: 0, high: 2 })]).toEqual([0, 1]);
-    expect([tickLabel(-1), tickLabel(2), tickLabel(4)]).toEqual(['0.1 ms', '100 ms', '10 s']);
+    expect([formatLatencyTick(-1), formatLatencyTick(2), formatLatencyTick(4)]).toEqual(['0.1 ms', '100 ms', '10 s']);
   });
 
   it('draws no line across a period without writes', () => {
-    const found = contiguousRanges([
+    const found = splitAtLatencyGaps([
       slot(1, 1, 1),
       slot(2, 1, 1),
       slot(4, 1, 1),
@@ -146,7 +146,7 @@ describe('text formatting on the status page', () => {
       formatBytes(7.34e8),
       formatBytes(1.25e12),
     ]).toEqual([...['0 B', '999 B', '1.0 MB', '734 MB', '1.3 TB']]);
-    expect([shortName('kv-worker-12'), shortName('alpha')]).toEqual(['12', 'alp']);
+    expect([abbreviateWorkerId('kv-worker-12'), abbreviateWorkerId('alpha')]).toEqual(['12', 'alp']);
     expect([formatList([]), formatList(['a']), formatList(['a', 'b', 'c'])]).toEqual(['', 'a', 'a, b and c']);
   });
 

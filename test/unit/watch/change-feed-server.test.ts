@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import {
-  changesResponseCodec,
-  type ChangesOutcome,
+  changeFeedResponseCodec,
+  type ChangeFeedReadOutcome,
   type PartitionChanges,
   type ChangeFeedReadRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
@@ -13,7 +13,7 @@ import { ChangeFeedServer } from '../../../node/cluster/watch/change-feed-server
 it('the change feed keeps each response within the message size limit, and eventually returns all changes', () => {
   const entry = { epoch: 1, seq: 1, bytes: new Uint8Array(256 * 1024) };
   const readChanges = (_partition: number, _epoch: number, { after }: ChangeFeedReadRequest, done: unknown) =>
-    (done as (outcome: ChangesOutcome) => void)({
+    (done as (outcome: ChangeFeedReadOutcome) => void)({
       type: 'found',
       entries: after?.seq === 0 ? [entry] : [],
       through: { epoch: 1, seq: 1 },
@@ -29,7 +29,7 @@ it('the change feed keeps each response within the message size limit, and event
     }));
     const reported: PartitionChanges[] = [];
     responses.serve({ partitions, bytesMax: 1, waitMs: 0 }, (parts) => reported.push(...parts));
-    expect(encode(changesResponseCodec, { parts: reported, ringVersion: 1 }).length).toBeLessThan(
+    expect(encode(changeFeedResponseCodec, { parts: reported, ringVersion: 1 }).length).toBeLessThan(
       messageBytesMax,
     );
     for (const { partition, through } of reported) seqs.set(partition, through.seq);
@@ -39,8 +39,8 @@ it('the change feed keeps each response within the message size limit, and event
 
 it('the change feed reports the log positions of healthy partitions even while another partition has no quorum', () => {
   const readChanges = (partition: number, _epoch: number, _read: ChangeFeedReadRequest, done: unknown) => {
-    const outcome: ChangesOutcome = { type: 'found', entries: [], through: { epoch: 1, seq: 1 } };
-    if (partition === 1) (done as (outcome: ChangesOutcome) => void)(outcome);
+    const outcome: ChangeFeedReadOutcome = { type: 'found', entries: [], through: { epoch: 1, seq: 1 } };
+    if (partition === 1) (done as (outcome: ChangeFeedReadOutcome) => void)(outcome);
   };
   const local = { readChanges, awaitCommit: () => undefined } as unknown as LocalReplicas;
   let now = 0;

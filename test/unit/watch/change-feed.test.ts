@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import type {
   PartitionChanges,
-  ChangesRequest,
+  ChangeFeedRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { ChangeFeed, type ChangeFeedOptions } from '../../../node/cluster/watch/change-feed.js';
@@ -17,7 +17,7 @@ class ScriptedFeed {
 
   constructor() {
     const ring = { partitions: [{ epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] }] };
-    const response = ({ partitions }: ChangesRequest, done: (parts: PartitionChanges[]) => void) => {
+    const response = ({ partitions }: ChangeFeedRequest, done: (parts: PartitionChanges[]) => void) => {
       const part = { partition: 0, state: 'found' as const, entries: [], detail: '' };
       const after = partitions[0]?.after ?? null;
       this.requests.push({ after, answer: (seq) => done([{ ...part, through: at(seq) }]) });

@@ -1,6 +1,6 @@
 /** A real {@link WatchHub} on scripted replication logs, with a manually stepped event loop. */
 import type {
-  ChangesOutcome,
+  ChangeFeedReadOutcome,
   ChangeFeedReadRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import type { Entry } from '../../../core/protocol/wire/entry.js';
@@ -32,7 +32,7 @@ export class WatchHarness {
     const local = {
       ring: () => ({ partitions: primaries.map((id) => ({ epoch: 1, primary: { id }, voters: [{ id }] })) }),
       readChanges: (partition: number, _epoch: number, { after }: ChangeFeedReadRequest, done: unknown) =>
-        (done as (outcome: ChangesOutcome) => void)(this.read(partition, after)),
+        (done as (outcome: ChangeFeedReadOutcome) => void)(this.read(partition, after)),
       awaitCommit: (_partition: number, run: () => void) => this.waiting.push(run),
     } as unknown as LocalReplicas;
     const clock = { now: () => this.now, wall: () => 0 };
@@ -42,7 +42,7 @@ export class WatchHarness {
     this.hub = new WatchHub(options as unknown as ChangeFeedOptions);
   }
 
-  private read(partition: number, after: Version | null): ChangesOutcome {
+  private read(partition: number, after: Version | null): ChangeFeedReadOutcome {
     const through = this.ends[partition] ?? { epoch: 0, seq: 0 };
     if (after === null) this.feedStarts += 1;
     if (after !== null && after.epoch < through.epoch) return { type: 'gone' };

@@ -1,6 +1,6 @@
 /** Minimal server-sent events client that only counts the put events of a watch stream. */
 import { connect, type Socket } from 'node:net';
-import { receiveBytes } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
 
 const syncedMarker = 'event: synced\n';
 const putMarker = 'event: put\n';
@@ -14,7 +14,7 @@ export class EventConnection {
     private readonly onOpen: () => void,
     private readonly onEvents: (events: number) => void,
   ) {
-    receiveBytes(socket, (bytes) => this.receive(bytes.toString('latin1')));
+    subscribeToSocketData(socket, (bytes) => this.receive(bytes.toString('latin1')));
   }
 
   /** Opens a watch stream. Resolves on the `synced` event, after which every change is delivered. */

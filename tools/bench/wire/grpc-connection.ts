@@ -6,7 +6,7 @@
  * message followed by the end of the stream indicates success.
  */
 import { connect, type Socket } from 'node:net';
-import { receiveBytes } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
 
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 };
 const flags = { acknowledge: 1, endStream: 1, endHeaders: 4, padded: 8 };
@@ -57,7 +57,7 @@ export class GrpcConnection {
     private readonly authority: string,
   ) {
     socket.setNoDelay(true);
-    receiveBytes(socket, (bytes) => this.receive(bytes));
+    subscribeToSocketData(socket, (bytes) => this.receive(bytes));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
     socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');

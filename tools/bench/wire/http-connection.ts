@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { receiveBytes } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
 
 export interface HttpResponse {
   status: number;
@@ -33,7 +33,7 @@ export class HttpConnection {
     private readonly headers: string,
   ) {
     socket.setNoDelay(true);
-    receiveBytes(socket, (bytes) => this.receive(bytes));
+    subscribeToSocketData(socket, (bytes) => this.receive(bytes));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
   }

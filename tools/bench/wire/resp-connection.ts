@@ -1,6 +1,6 @@
 /** Minimal pipelining Redis client (RESP2), with one batch of commands in flight at a time. */
 import { connect, type Socket } from 'node:net';
-import { receiveBytes } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
 
 export type RespReply = string | number | Buffer | null;
 
@@ -20,7 +20,7 @@ export class RespConnection {
   private constructor(private readonly socket: Socket) {
     socket.setNoDelay(true);
     // Copy the bytes, because the receive buffer is reused across all connections.
-    receiveBytes(socket, (bytes) => this.receive(Buffer.from(bytes)));
+    subscribeToSocketData(socket, (bytes) => this.receive(Buffer.from(bytes)));
     socket.on('error', (error) => this.fail(error));
     socket.on('close', () => this.fail(new Error('connection closed')));
   }

@@ -5,13 +5,13 @@
  */
 import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
 import { toKeyString } from '../../../../core/protocol/wire/entry.js';
-import { dataKeyOf, isInternalKey } from '../../../../core/protocol/model/expiry.js';
+import { internalKeyToDataKey, isInternalKey } from '../../../../core/protocol/model/expiry.js';
 import { keyspaceEnd } from '../../../../core/protocol/model/key-range.js';
 import type { ReadOutcome } from '../../../../core/protocol/model/operation.js';
 import {
-  resumePositionAfter,
+  resumeBoundAfterRow,
   truncateRangeChunk,
-  type RangeRead,
+  type PartitionRangeRead,
   type RangeRequest,
   type RangeResponse,
   type RangeRow,
@@ -42,7 +42,7 @@ const valueReadCost = 10;
 /** The partitions that rejected a read, each with the reason. */
 type Rejections = RangeResponse['refused'];
 
-export class LocalPageReader {
+export class LocalRangePageReader {
   private readonly scans: PartitionScan[];
   private firstReadsDone = 0;
   private reading = 0;
@@ -79,7 +79,7 @@ export class LocalPageReader {
    * Reads the first rows of each partition, starting with the partition at index `from` of `scans`. All
    * partitions use the same query, so that the table can read them with one SQL statement.
    */
-  private readFirstOfAll(read: RangeRead, from: number): void {
+  private readFirstOfAll(read: PartitionRangeRead, from: number): void {
     for (let at = from; at < this.scans.length; at += thresholds.listingPartitionsPerStep) {
       if (this.budget.isSpent) return this.budget.wait(() => this.readFirstOfAll(read, at));
       const scans = this.scans.slice(at, at + thresholds.listingPartitionsPerStep);
@@ -89,7 +89,7 @@ export class LocalPageReader {
     }
   }
 
-  private readFirst(scan: PartitionScan, read: RangeRead): void {
+  private readFirst(scan: PartitionScan, read: PartitionRangeRead): void {
     this.local.readRange(scan.partition, scan.epoch, read, (outcome) => {
       scan.addOutcome(outcome);
       this.firstReadsDone += 1;
@@ -161,7 +161,7 @@ export class LocalPageReader {
   }
 
   private withTtl(row: RangeRow): RangeRow {
-    const partition = partitionOf(dataKeyOf(row.key), this.local.ring()?.partitionCount ?? 1);
+    const partition = partitionOf(internalKeyToDataKey(row.key), this.local.ring()?.partitionCount ?? 1);
     return withRemainingTtl(row, this.local.logTime(partition));
   }
 
@@ -196,13 +196,13 @@ export class LocalPageReader {
         const row = rows[at];
         if (row === undefined) return finish(next);
         const before = rows[at - 1];
-        if (bytes >= bytesMax && before !== undefined) return finish(resumePositionAfter(before, isReverse));
+        if (bytes >= bytesMax && before !== undefined) return finish(resumeBoundAfterRow(before, isReverse));
         if (budget.isSpent) return budget.wait(() => readFrom(at));
         if (row.version === null) {
           found.push({ row, partition: -1 });
           continue;
         }
-        const partition = partitionOf(dataKeyOf(row.key), partitionCount);
+        const partition = partitionOf(internalKeyToDataKey(row.key), partitionCount);
         const step = { hasResult: false, hasReturned: false };
         const operation = { key: row.key, consistency, minVersion: null, headOnly: false };
         local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {

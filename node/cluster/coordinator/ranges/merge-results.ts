@@ -1,11 +1,11 @@
 /** Merges the range results of several partitions or workers into one ordered list. */
 import { toKeyString } from '../../../../core/protocol/wire/entry.js';
 import {
-  resumePositionAfter,
+  resumeBoundAfterRow,
   type RangeChunk,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
-import { sortKeyedRows, type KeyedRow } from '../../../../core/replication/primary/range-merge.js';
+import { sortKeyedRows, type RowWithSortKey } from '../../../../core/replication/primary/range-merge.js';
 import { isRuleEnabled } from '../../../../core/safety-rules.js';
 
 export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;
@@ -26,7 +26,7 @@ export function mergeRangeResults(
   const rows = sorted.filter(isFirstOccurrence);
   const last = rows[limit - 1];
   if (rows.length <= limit || last === undefined) return { rows, next };
-  return { rows: rows.slice(0, limit), next: resumePositionAfter(last, isReverse) };
+  return { rows: rows.slice(0, limit), next: resumeBoundAfterRow(last, isReverse) };
 }
 
 /**
@@ -50,9 +50,9 @@ function rowsUpTo(
   parts: readonly PartitionRangeResult[],
   next: Uint8Array | null,
   isReverse: boolean,
-): KeyedRow[] {
+): RowWithSortKey[] {
   const position = next === null ? null : toKeyString(next);
-  const found: KeyedRow[] = [];
+  const found: RowWithSortKey[] = [];
   for (const { rows } of parts) {
     for (const row of rows) {
       const text = toKeyString(row.key);

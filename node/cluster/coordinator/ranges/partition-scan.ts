@@ -1,12 +1,12 @@
 /** The scan state of a range read in one local partition. */
 import { toKeyString } from '../../../../core/protocol/wire/entry.js';
-import { remainingRange } from '../../../../core/protocol/model/key-range.js';
-import type { NotApplied } from '../../../../core/protocol/model/operation.js';
+import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
+import type { NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
 import {
-  resumePositionAfter,
-  type RangeOutcome,
+  resumeBoundAfterRow,
+  type RangeReadOutcome,
   type RangeProjection,
-  type RangeRead,
+  type PartitionRangeRead,
   type RangeRequest,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
@@ -19,7 +19,7 @@ const countBatchSize = 20_000;
 export class PartitionScan {
   readonly rows: RangeRow[] = [];
   count = 0;
-  rejection: NotApplied | null = null;
+  rejection: NotAppliedOutcome | null = null;
   private bytes = 0;
 
   constructor(
@@ -47,10 +47,10 @@ export class PartitionScan {
   }
 
   /** Returns the parameters of the range read that continues this scan at the key `next`. */
-  nextRead(next: Uint8Array): RangeRead {
+  nextRead(next: Uint8Array): PartitionRangeRead {
     const { start, end, isReverse, bytesMax, consistency } = this.request;
     return {
-      range: remainingRange({ start, end }, next, isReverse),
+      range: unreadKeyRange({ start, end }, next, isReverse),
       wanted: this.wanted,
       isReverse,
       limit: this.wanted === 'count' ? countBatchSize : this.rowTarget - this.rows.length,
@@ -59,7 +59,7 @@ export class PartitionScan {
     };
   }
 
-  addOutcome(outcome: RangeOutcome): void {
+  addOutcome(outcome: RangeReadOutcome): void {
     if (outcome.type === 'notApplied') {
       this.rejection = outcome;
       return;
@@ -73,7 +73,7 @@ export class PartitionScan {
     const last = this.rows.at(-1);
     if (row.version === null) {
       // Skip the remaining keys with this common prefix.
-      const resumeAt = resumePositionAfter(row, this.request.isReverse);
+      const resumeAt = resumeBoundAfterRow(row, this.request.isReverse);
       if (this.next !== null) this.next = this.furthest(this.next, resumeAt);
       if (last?.version === null && toKeyString(last.key) === toKeyString(row.key)) return;
     }

@@ -4,7 +4,7 @@
  * responded, the results are merged.
  */
 import { decode, encode } from '../../../../core/protocol/wire/wire.js';
-import { remainingRange } from '../../../../core/protocol/model/key-range.js';
+import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
 import type { NotAppliedReason } from '../../../../core/protocol/model/operation.js';
 import {
   rangeRequestCodec,
@@ -20,12 +20,12 @@ import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { decodeRpcResponse, rpcFailureMessages, type RpcServiceOptions } from '../peer-rpc.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeRangeResults } from './merge-results.js';
-import { LocalPageReader } from './local-page.js';
+import { LocalRangePageReader } from './local-page.js';
 import type { RangeQuery, RangeResult } from '../../../../core/protocol/model/range-query.js';
 import { thresholds } from '../../../../core/thresholds.js';
 import { nextBackoffMs } from '../retry-queue.js';
 import type { Limits } from '../../../../core/limits.js';
-import { notApplied } from '../../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../../core/replication/primary/admission.js';
 
 export interface RangeScanOptions extends RpcServiceOptions {
   budget: EventLoopBudget;
@@ -149,7 +149,7 @@ class RangeScan {
     const request = this.createRequest(partitions, limit);
     if (worker === id) {
       const onPage = (response: RangeResponse) => this.onResponse(partitions, response);
-      return new LocalPageReader(local, budget, request, onPage).start();
+      return new LocalRangePageReader(local, budget, request, onPage).start();
     }
     const remainingMs = Math.min(baseTimeoutMs * (1 + this.attempts), this.deadline - clock.now());
     rpc.call(worker, rangeRpcKind, encode(rangeRequestCodec, request), remainingMs, (response) => {
@@ -213,7 +213,7 @@ class RangeScan {
       this.rows.length >= limit || this.bytes >= bytesMax || part.rows.length < merged.rows.length;
     if (next === null || isFull || wanted === 'count')
       return this.finish({ type: 'found', rows: this.rows, count: this.count, next });
-    this.range = remainingRange(this.range, next, isReverse);
+    this.range = unreadKeyRange(this.range, next, isReverse);
     this.beginRound();
   }
 
@@ -246,7 +246,7 @@ export class RangeScanService {
   ) {
     options.rpc.register(rangeRpcKind, (body, respond) => {
       const request = decode(rangeRequestCodec, body);
-      new LocalPageReader(options.local, options.budget, request, (found) =>
+      new LocalRangePageReader(options.local, options.budget, request, (found) =>
         respond(encode(rangeResponseCodec, found)),
       ).start();
     });
@@ -258,7 +258,7 @@ export class RangeScanService {
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
     const { wanted } = query;
     if (this.inFlight[wanted] >= listingsMax[wanted])
-      return done(notApplied('overloaded', 'this worker has too many listings in flight'));
+      return done(notAppliedOutcome('overloaded', 'this worker has too many listings in flight'));
     this.inFlight[wanted] += 1;
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const listing = new RangeScan(this.options, query, deadline, (result) => {
