@@ -5,13 +5,18 @@
 export { formatRecoveryWindows } from '../core/backup/select-recovery-point.js';
 export { BackupCatalog, BackupSelectionError, formatTimestamp } from './read/backup-catalog.js';
 export { copyRecoveryPoint } from './read/copy-recovery-point.js';
-export { CorruptBackupError } from './read/downloaded-files.js';
+export { CorruptBackupError } from './read/backup-file-downloader.js';
 export { readArchivedVersions } from './read/key-history.js';
-export { BackupKeyBatchReader } from './read/key-source.js';
-export type { BackupKeyReadRequest } from './read/key-source.js';
+export { BackupKeyBatchReader } from './read/backup-key-batch-reader.js';
+export type { BackupKeyReadRequest } from './read/backup-key-batch-reader.js';
 export { KeyReaderError, restoreKeys } from './restore-keys.js';
 export type { KeyBatchResult, RestoredRowBatch, KeyRestoreTotals } from './restore-keys.js';
-export { InvalidTargetError, openSerializedTarget, openTarget, openTargetAtLocation } from './targets/open-target.js';
+export {
+  InvalidTargetError,
+  openSerializedTarget,
+  openTarget,
+  openTargetAtLocation,
+} from './targets/open-target.js';
 export { preflightRestore } from './verify/restore-preflight.js';
 export { verifyTarget } from './verify/verify-target.js';
 export type { VerifiedBackup } from './verify/verify-target.js';

@@ -79,7 +79,10 @@ export interface KeyRestoreDestination {
  * Writes every batch of `source` to `sink`, and returns the totals. To limit the load on the cluster, each
  * write is followed by a pause of the same duration. Errors of the source and the sink are propagated.
  */
-export async function restoreKeys(source: AsyncIterable<RestoredRowBatch>, sink: KeyRestoreDestination): Promise<KeyRestoreTotals> {
+export async function restoreKeys(
+  source: AsyncIterable<RestoredRowBatch>,
+  sink: KeyRestoreDestination,
+): Promise<KeyRestoreTotals> {
   const samples = { created: [], replaced: [], kept: [] };
   let totals: KeyRestoreTotals = { counts: emptyKeyRestoreCounts, samples };
   for await (const { rows, completedPartitions, expired } of source) {

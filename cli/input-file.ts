@@ -26,7 +26,9 @@ export class InputTempFile {
   static async create(): Promise<InputTempFile> {
     const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-spool-')).catch(rethrowSpoolError);
     try {
-      return new InputTempFile(await open(path.join(directory, 'input'), 'wx+', 0o600).catch(rethrowSpoolError));
+      return new InputTempFile(
+        await open(path.join(directory, 'input'), 'wx+', 0o600).catch(rethrowSpoolError),
+      );
     } finally {
       await rm(directory, { recursive: true, force: true });
     }

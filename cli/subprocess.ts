@@ -6,7 +6,7 @@ import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { expiryCheckIntervalMs, expirySafetyMarginMs } from '../client/src/recipes/keepalive-timing.js';
-import { CommandProcessTree } from './command-processes.js';
+import { CommandProcessTree } from './command-process-tree.js';
 import { UsageError } from './exit-codes.js';
 import { printNotice } from './output.js';
 import { sendToWatchdog, maxSigtermGraceMs, monotonicMs } from './watchdog.js';
@@ -163,7 +163,10 @@ class Supervisor {
     sendToWatchdog({ command: this.processes.identity, terminateAt, killAt, isTerminated });
     clearTimeout(this.timer);
     if (lease === undefined || remainingMs === Infinity) return;
-    this.timer = setTimeout(() => this.updateWatchdog(), Math.min(expiryCheckIntervalMs(lease.ttlMs), remainingMs));
+    this.timer = setTimeout(
+      () => this.updateWatchdog(),
+      Math.min(expiryCheckIntervalMs(lease.ttlMs), remainingMs),
+    );
   }
 }
 

@@ -10,7 +10,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { OriginGuard, getRequestOrigin } from '../platform/http/origin-guard.js';
 import { uncachedGetInit, type AgentFetch } from './connection/http-agent-fetch.js';
-import { readStreamWithLimit } from '../platform/read-at-most.js';
+import { readStreamWithLimit } from '../platform/read-stream-with-limit.js';
 
 export interface UiProxyOptions {
   workers: readonly string[];
@@ -132,7 +132,9 @@ export class UiProxy {
     if (controllers.length < 2) return controllers;
     for (const url of controllers) {
       const signal = AbortSignal.timeout(requestTimeoutMs);
-      const ring = await this.options.fetch(`${url}/v1/ring`, { ...uncachedGetInit, signal }).catch(() => null);
+      const ring = await this.options
+        .fetch(`${url}/v1/ring`, { ...uncachedGetInit, signal })
+        .catch(() => null);
       if (ring?.ok === true) return [url, ...controllers.filter((other) => other !== url)];
     }
     return controllers;
@@ -157,7 +159,12 @@ export class UiProxy {
     response.on('close', () => disconnect.abort());
     const { method = 'GET', url = '/' } = request;
     const hasBody = method !== 'GET' && method !== 'HEAD';
-    const init = { ...uncachedGetInit, method, headers: selectHeaders(request, token), signal: disconnect.signal };
+    const init = {
+      ...uncachedGetInit,
+      method,
+      headers: selectHeaders(request, token),
+      signal: disconnect.signal,
+    };
     for (const server of servers) {
       let upstream: Response;
       try {

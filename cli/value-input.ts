@@ -1,7 +1,7 @@
 /** Reads the value for `put` or `enqueue` from the argument, stdin or a file. */
 import { createReadStream, fstatSync } from 'node:fs';
 import { UsageError } from './exit-codes.js';
-import { readStreamWithLimit } from '../platform/read-at-most.js';
+import { readStreamWithLimit } from '../platform/read-stream-with-limit.js';
 
 export interface ValueInput {
   bytes: Uint8Array;

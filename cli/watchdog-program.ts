@@ -1,6 +1,6 @@
 /** The watchdog process (see `watchdog.ts`). It reads instructions from stdin, which closes when the CLI exits. */
 import { createInterface } from 'node:readline';
-import { CommandProcessTree } from './command-processes.js';
+import { CommandProcessTree } from './command-process-tree.js';
 import { maxSigtermGraceMs, monotonicMs, type WatchdogCommand } from './watchdog.js';
 
 let instruction: WatchdogCommand | null = null;

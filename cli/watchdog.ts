@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import type { Writable } from 'node:stream';
-import type { ProcessTreeIdentity } from './command-processes.js';
+import type { ProcessTreeIdentity } from './command-process-tree.js';
 import { printNotice } from './output.js';
 
 /**

@@ -16,7 +16,9 @@ export const durationBuckets: readonly number[] = [
   0.05, 0.1, 0.2, 0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 7.5, 10, 20, 30, 60, 120, 300, 600,
 ];
 /** Bucket bounds for batch sizes. */
-export const batchSizeBuckets: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 4_096];
+export const batchSizeBuckets: readonly number[] = [
+  1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1_024, 2_048, 4_096,
+];
 
 export class BucketHistogram {
   /** One count per bucket, then the count above the last bound, then the sum of all values. */

@@ -69,7 +69,7 @@ export interface Limits {
   maxSyncBytes: number;
   /**
    * Time for which the result of a write is kept for retries with the same idempotency key. It is measured on
-   * the partition's own clock (see `log-time.ts`).
+   * the partition's own clock (see `partition-clock.ts`).
    */
   idempotencyTtlMs: number;
   /**

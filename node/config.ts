@@ -7,7 +7,7 @@ import {
   clusterKeySettings,
   readModeSetting,
 } from '../platform/configuration/shared-settings.js';
-import { backupDecryptionKeySetting } from '../platform/configuration/backup-identity-setting.js';
+import { backupDecryptionKeySetting } from '../platform/configuration/backup-decryption-key-setting.js';
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { validateTlsSettings, tlsSettings } from '../platform/configuration/tls-settings.js';
 import {

@@ -16,7 +16,7 @@ import {
   createRestorer,
 } from './backup/create-supervisors.js';
 import { Gateway } from './cluster/coordinator/gateway.js';
-import { TcpControllerConnections } from './cluster/peers/tcp-controllers.js';
+import { TcpControllerConnections } from './cluster/peers/tcp-controller-connections.js';
 import { TcpListener } from './cluster/peers/tcp-listener.js';
 import { createGatewayTransport, TcpPeerConnections } from './cluster/peers/tcp-peers.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
@@ -24,7 +24,11 @@ import { monitorFreeSpace } from './storage/free-space-monitor.js';
 import { PolicyFile } from './storage/policy-file.js';
 import { quarantineLocalStore, openLocalStore, type LocalStore } from './storage/open-local-store.js';
 import { deleteQuarantinedStore, type QuarantineKind } from './storage/quarantine.js';
-import { DataLossError, StoreIdentityMismatchError, DataDirectoryLockedError } from './storage/storage-error.js';
+import {
+  DataLossError,
+  StoreIdentityMismatchError,
+  DataDirectoryLockedError,
+} from './storage/storage-error.js';
 import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
 import { PeerMessageDispatcher } from './cluster/peers/peer-message-dispatcher.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
@@ -42,8 +46,8 @@ import { LatencyHistory } from '../core/status-snapshot/latency-history.js';
 import {
   backupCredentialsVariable,
   setDecryptionKeyVariable,
-} from '../platform/configuration/backup-identity-setting.js';
-import { LoopbackAuthBypass } from '../platform/http/loopback-bypass.js';
+} from '../platform/configuration/backup-decryption-key-setting.js';
+import { LoopbackAuthBypass } from '../platform/http/loopback-auth-bypass.js';
 import { SystemClock } from '../platform/time/clock.js';
 import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { checksum } from '../platform/checksum.js';

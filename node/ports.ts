@@ -15,17 +15,21 @@ import type { SerializedPolicy } from '../core/protocol/messages/access-policy-m
 import type { ConfigurationKind } from '../core/protocol/model/configuration-kind.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
 import type { Limits } from '../core/limits.js';
-import type { ChecksumFunction, Entry } from '../core/protocol/wire/entry.js';
+import type { ChecksumFunction, Entry } from '../core/protocol/wire/log-entry.js';
 import type {
   LogWriterCommand,
   LogWriterResult,
   PeerBootRecord,
   RecoveredLocalStore,
-} from '../core/protocol/messages/log-command.js';
+} from '../core/protocol/messages/log-writer-command.js';
 import type { ReadOperation, Row, WriteOperation } from '../core/protocol/model/operation.js';
 import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../core/protocol/messages/change-feed-message.js';
-import type { HistoryQuery, LogRangeReadRequest, HistoryResult } from '../core/protocol/messages/history-message.js';
+import type {
+  HistoryQuery,
+  LogRangeReadRequest,
+  HistoryResult,
+} from '../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
 import type { PartitionRangeRead, TableRangeResult } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
@@ -35,8 +39,11 @@ import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './cluster/watch/change.js';
 import type { PartitionLogPositions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
-import type { ReadCallback, WriteCallback } from '../core/replication/state/effect.js';
-import type { ChangeFeedReadCallback, LogRangeReadCallback } from '../core/replication/primary/change-feed-reads.js';
+import type { ReadCallback, WriteCallback } from '../core/replication/state/replica-effect.js';
+import type {
+  ChangeFeedReadCallback,
+  LogRangeReadCallback,
+} from '../core/replication/primary/change-feed-reads.js';
 import type { RangeReadCallback } from '../core/replication/primary/range-reads.js';
 
 export type { Clock };
@@ -204,7 +211,12 @@ export interface LocalReplicas {
    * Reads a partition's committed log entries after a given log position. This worker must be the partition's
    * primary.
    */
-  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangeFeedReadCallback): void;
+  readChanges(
+    partition: number,
+    epoch: number,
+    read: ChangeFeedReadRequest,
+    done: ChangeFeedReadCallback,
+  ): void;
   /** Reads committed entries from any replica that still has them. */
   readHistory(partition: number, read: LogRangeReadRequest, done: LogRangeReadCallback): void;
   /**

@@ -56,7 +56,7 @@ import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
 import type { Server } from 'node:http';
 import { emptyPartitionCounts, type ClusterStatus } from '../core/control/status/cluster-status.js';
-import type { ControllerStatusInput } from '../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../core/control/status/controller-status-input.js';
 import { assessRestartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
 import type { Limits } from '../core/limits.js';
 import type { SettingValues } from '../platform/configuration/setting.js';

@@ -35,7 +35,8 @@ export class ListenAddressError extends StartupError {
 export function listenOnAddress(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException) => {
-      if (host === '::' && noIpv6Codes.has(error.code ?? '')) resolve(listenOnAddress(server, '0.0.0.0', port));
+      if (host === '::' && noIpv6Codes.has(error.code ?? ''))
+        resolve(listenOnAddress(server, '0.0.0.0', port));
       else reject(addressError(error, host, port));
     };
     server.once('error', failed);

@@ -4,7 +4,7 @@
  */
 import { Readable } from 'node:stream';
 import { AgeError, decryptStream, ageEncrypt } from '../../platform/age-encryption.js';
-import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { decryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Name, size and hash of a file as stored in the target, after any encryption. */
@@ -60,7 +60,9 @@ export async function readDataFile(
         `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
     );
   const stored = tapChunks(onChunk, await target.get(name));
-  return Readable.from(isEncryptedFileName(name) ? decryptFile(identities, stored) : stored, { objectMode: false });
+  return Readable.from(isEncryptedFileName(name) ? decryptFile(identities, stored) : stored, {
+    objectMode: false,
+  });
 }
 
 async function* tapChunks(onChunk: (chunk: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {

@@ -5,7 +5,7 @@
  * file was deleted. Without pointers, a deleted manifest would look like an interrupted backup, and a deleted
  * restore point would go unnoticed if it was the latest.
  */
-import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata.js';
+import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata-encoding.js';
 import { isSafePath, joinTargetPath, latestPointerFileNames } from '../../core/backup/target-layout.js';
 import { isMissingFileError, readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
 

@@ -24,7 +24,7 @@ import {
 } from '../../core/backup/recovery-window.js';
 import { groupByTimeline, type Timeline } from '../../core/backup/timelines.js';
 import { readDataFile, isEncryptedFileName } from '../format/data-files.js';
-import { verifyStoredFileHash, CorruptBackupError, classifyReadError } from './downloaded-files.js';
+import { verifyStoredFileHash, CorruptBackupError, classifyReadError } from './backup-file-downloader.js';
 import { prefetch } from './prefetch.js';
 import {
   restorePointsAfterBackup,

@@ -6,14 +6,14 @@ import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
 import { parseManifest, type BackupFile, type Manifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import type { ConsistentCutPosition } from '../../core/backup/consistent-cut.js';
 import {
   expiredManifestFileName,
   manifestFileName,
   joinTargetPath,
 } from '../../core/backup/target-layout.js';
-import { CorruptBackupError, BackupFileDownloader } from './downloaded-files.js';
+import { CorruptBackupError, BackupFileDownloader } from './backup-file-downloader.js';
 import { RestoredPartition } from './restored-partition.js';
 import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 

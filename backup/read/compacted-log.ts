@@ -10,7 +10,7 @@ import type { ArchivedLogFile, RestorePoint } from '../../core/backup/restore-po
 import type { Manifest } from '../../core/backup/manifest.js';
 import { logArchiveDirectory } from '../../core/backup/target-layout.js';
 import { backupFileKinds, schemaVersion } from '../format/schema.js';
-import { CorruptBackupError, BackupFileDownloader } from './downloaded-files.js';
+import { CorruptBackupError, BackupFileDownloader } from './backup-file-downloader.js';
 import { prefetch } from './prefetch.js';
 import type { BackupTarget } from '../targets/target.js';
 

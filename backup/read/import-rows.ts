@@ -3,7 +3,7 @@
  * client cannot write is omitted: versions, idempotency records and job claims.
  */
 import { Buffer } from 'node:buffer';
-import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
 import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
 import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
@@ -12,7 +12,7 @@ import { isRuleEnabled } from '../../core/safety-rules.js';
 import type { RestoredRow } from '../restore-keys.js';
 import type { RestoredPartition } from './restored-partition.js';
 import type { StoredRow } from '../../platform/row-checksum.js';
-import { toJsonValueFields } from '../../platform/value-fields.js';
+import { toJsonValueFields } from '../../platform/json-value-fields.js';
 
 export interface KeyRestoreFilter {
   prefix: Uint8Array;

@@ -11,7 +11,7 @@ import { timelineTimeRange, type Timeline } from '../../core/backup/timelines.js
 import { expiryRecordKey } from '../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { BackupCatalog } from './backup-catalog.js';
-import { BackupFileDownloader } from './downloaded-files.js';
+import { BackupFileDownloader } from './backup-file-downloader.js';
 import { prefetch } from './prefetch.js';
 import { readRestorePointsBackward } from './restore-points.js';
 

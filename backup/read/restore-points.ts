@@ -7,11 +7,11 @@ import {
   type RestorePoint,
 } from '../../core/backup/restore-point.js';
 import type { Manifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import { logArchiveDirectory, parseRestorePointFileName } from '../../core/backup/target-layout.js';
 import type { ContiguousLogRange, RestorePointFile } from '../../core/backup/recovery-window.js';
 import { checkBackupFormat } from '../../core/ring/data-format.js';
-import { CorruptBackupError } from './downloaded-files.js';
+import { CorruptBackupError } from './backup-file-downloader.js';
 import { prefetch } from './prefetch.js';
 import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 

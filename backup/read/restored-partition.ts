@@ -12,7 +12,7 @@ import {
   type StoredIdempotencyRecord,
   type StoredRow,
 } from '../../platform/row-checksum.js';
-import { CorruptBackupError } from './downloaded-files.js';
+import { CorruptBackupError } from './backup-file-downloader.js';
 import { hasValidRowChecksum, BulkRowReader } from '../format/bulk-row-reader.js';
 
 type ChangeColumns = [

@@ -2,7 +2,7 @@
 import { basename, dirname } from 'node:path/posix';
 import type { StoredBackup } from '../../core/backup/select-recovery-point.js';
 import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import * as names from '../../core/backup/target-layout.js';
 import { parentTimelineDirectory, type RestorePointFile } from '../../core/backup/recovery-window.js';
 import type { BackupTargetContents, UnreadableBackup } from '../../core/backup/timelines.js';

@@ -9,7 +9,7 @@ import {
   type BackupSummary,
 } from '../../core/backup/backup-message.js';
 import { totalBackupBytes, parseManifest, type Manifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import { canRollForwardTo } from '../../core/backup/restore-point.js';
 import {
   expiredManifestFileName,

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseAgeIdentities, isAgePublicKey } from '../../platform/age-encryption.js';
-import { decryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { decryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { TargetError, type BackupEncryptionKeys, type BackupTarget } from './target.js';
 
 /** Returns a view of `target` through which data files are encrypted and decrypted with `keys`. */

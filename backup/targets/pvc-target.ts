@@ -1,5 +1,5 @@
 /**
- * Backup target on a Kubernetes volume that a single pod serves (see `pvc-server.ts`). This works with any
+ * Backup target on a Kubernetes volume that a single pod serves (see `backup-file-server.ts`). This works with any
  * volume access mode and needs no worker restart. Both sides authenticate with the cluster key.
  */
 import { json, text } from 'node:stream/consumers';
@@ -12,7 +12,7 @@ import { describeTarget, type PvcLocation } from '../../core/backup/target-spec.
 import { dial } from '../../platform/stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { FileBackedClusterKeys } from '../../platform/stream/key-file.js';
-import { httpStatusToErrorKind } from './pvc-server.js';
+import { httpStatusToErrorKind } from './backup-file-server.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
 
 /** Idle timeout of a request. */

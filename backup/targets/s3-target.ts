@@ -14,7 +14,7 @@ import {
   type S3ClientConfig,
 } from '@aws-sdk/client-s3';
 import { describeTarget, type S3Location } from '../../core/backup/target-spec.js';
-import { backupCredentialsVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { backupCredentialsVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { TargetError, type TargetErrorKind, type StoredFile, type BackupTarget } from './target.js';
 
 const connectTimeoutMs = 5_000;

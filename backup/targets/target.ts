@@ -86,7 +86,11 @@ const initialBackoffMs = 500;
  *
  * @returns The SHA-256 hash, in hexadecimal.
  */
-export async function uploadAndVerifyFile(target: BackupTarget, name: string, content: Uint8Array): Promise<string> {
+export async function uploadAndVerifyFile(
+  target: BackupTarget,
+  name: string,
+  content: Uint8Array,
+): Promise<string> {
   const sha256 = sha256Hex(content);
   for (let attempt = 1; ; attempt += 1) {
     try {

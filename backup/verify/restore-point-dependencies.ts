@@ -1,7 +1,7 @@
 /** Checks that the files on which a new restore point depends still exist in the target. */
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import { parseManifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import {
   backupDirectory,
   logArchiveDirectory,

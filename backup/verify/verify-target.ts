@@ -19,9 +19,9 @@ import {
 import type { Timeline } from '../../core/backup/timelines.js';
 import { BackupCatalog, BackupSelectionError } from '../read/backup-catalog.js';
 import { isEncryptedFileName } from '../format/data-files.js';
-import { CorruptBackupError } from '../read/downloaded-files.js';
+import { CorruptBackupError } from '../read/backup-file-downloader.js';
 import { listRestorePoints, readRestorePointsBackward } from '../read/restore-points.js';
-import { PointInTimeReader } from '../read/point-in-time.js';
+import { PointInTimeReader } from '../read/point-in-time-reader.js';
 import type { BackupTarget } from '../targets/target.js';
 
 export interface VerifiedBackup {

@@ -10,16 +10,20 @@ import { createWriteAccessProof } from '../../platform/access/write-access-chall
 import {
   checkNoInlinePrivateKey,
   setDecryptionKeyVariable,
-} from '../../platform/configuration/backup-identity-setting.js';
+} from '../../platform/configuration/backup-decryption-key-setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
 import { withPrivateDirectory } from '../../platform/private-directory.js';
 import { runSubprocess } from '../subprocess.js';
-import { findController, isLoopbackUrl, type ControllerLookupOptions } from '../connection/controller-discovery.js';
+import {
+  findController,
+  isLoopbackUrl,
+  type ControllerLookupOptions,
+} from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
 import { parseJsonWithLegacyNames } from '../connection/legacy-responses.js';
-import { sharedHelpTexts, type CommandActionFactory } from './definition.js';
+import { sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
 
 interface BackupCommandOptions extends ControllerLookupOptions {
   to?: string;

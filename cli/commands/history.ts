@@ -8,13 +8,17 @@ import {
   type UndoResult,
 } from '../../client/src/index.js';
 import { isNewerVersion } from '../../client/src/transport/session-versions.js';
-import { listArchivedVersions, restoreArchivedVersion, type ArchiveLookupOptions } from '../archived-versions.js';
+import {
+  listArchivedVersions,
+  restoreArchivedVersion,
+  type ArchiveLookupOptions,
+} from '../archived-versions.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { runInterruptibleWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './definition.js';
+import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './command-helpers.js';
 
 interface HistoryCommandOptions extends ArchiveLookupOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */
@@ -43,7 +47,8 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
     oldest = row.version;
     await print(row);
   }
-  const archived = options.archive === undefined ? [] : listArchivedVersions(options.archive, validKey, options);
+  const archived =
+    options.archive === undefined ? [] : listArchivedVersions(options.archive, validKey, options);
   for await (const row of archived)
     if (oldest === '' || isNewerVersion(oldest, row.version)) await print(row, row.time);
   if (found > 0) return 'done';

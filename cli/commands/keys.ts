@@ -5,8 +5,8 @@ import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
-import { parseDuration, sharedHelpTexts, type CommandActionFactory } from './definition.js';
-import { toJsonValueFields } from '../../platform/value-fields.js';
+import { parseDuration, sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { toJsonValueFields } from '../../platform/json-value-fields.js';
 
 interface PutCommandOptions extends ConnectionOptions {
   ifAbsent?: boolean;

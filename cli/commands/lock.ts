@@ -5,7 +5,7 @@ import { withLock, type Lock } from '../../client/src/index.js';
 import { runSubprocess } from '../subprocess.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { createDurationOption, type CommandActionFactory } from './definition.js';
+import { createDurationOption, type CommandActionFactory } from './command-helpers.js';
 
 interface LockOptions extends ConnectionOptions {
   /** TTL of the lock, in milliseconds. */
@@ -17,7 +17,10 @@ async function lock(key: string, command: readonly string[], options: LockOption
   const { ttl: ttlMs, timeout: waitMs } = options;
   const settings = { ttl: ttlMs / 1_000, waitMs, holder: `${hostname()} ${process.pid}` };
   const work = ({ signal, token, remainingMs }: Lock) =>
-    runSubprocess(command, { environment: { KVORUM_LOCK_TOKEN: token }, lease: { signal, remainingMs, ttlMs } });
+    runSubprocess(command, {
+      environment: { KVORUM_LOCK_TOKEN: token },
+      lease: { signal, remainingMs, ttlMs },
+    });
   return (await withLock(createClient(options), validateArgumentText(key), work, settings)).code;
 }
 

@@ -9,7 +9,7 @@ import { readInput } from '../input-file.js';
 import { withSlowOperationNotice, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './definition.js';
+import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './command-helpers.js';
 
 interface LsOptions extends ConnectionOptions {
   recursive?: true;
@@ -41,7 +41,9 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
   const { min, max } = options;
   const ttl = toSeconds(options.ttl);
   const validKey = validateArgumentText(key);
-  const value = await withSlowOperationNotice(() => increment(createClient(options), validKey, by, { min, max, ttl }));
+  const value = await withSlowOperationNotice(() =>
+    increment(createClient(options), validKey, by, { min, max, ttl }),
+  );
   await writeResult(options, { key, value }, `${value}\n`);
   return 'done';
 }

@@ -12,7 +12,7 @@ import {
   createDurationOption,
   toSeconds,
   type CommandActionFactory,
-} from './definition.js';
+} from './command-helpers.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
 
@@ -55,7 +55,9 @@ export function addQueueCommands(program: Command, action: CommandActionFactory)
       '<COMMAND...>',
       'command to run, after --; receives the job on stdin, and KVORUM_KEY, KVORUM_VERSION and KVORUM_ATTEMPT',
     )
-    .addOption(createDurationOption('--ttl <TIME>', 'time until a job is delivered again if this host dies', '30s'))
+    .addOption(
+      createDurationOption('--ttl <TIME>', 'time until a job is delivered again if this host dies', '30s'),
+    )
     .option(
       '--max-attempts <N>',
       'attempts before a job is dead-lettered; 0 for no limit (default: 5)',
@@ -122,10 +124,12 @@ async function consume(
     const { key, value, version, attempt, signal, remainingMs } = job;
     const environment = { KVORUM_KEY: key, KVORUM_VERSION: version, KVORUM_ATTEMPT: String(attempt) };
     const lease = { signal, remainingMs, ttlMs: options.ttl };
-    const exit = await runSubprocess(command, { environment, lease, input: value }).catch((error: unknown) => {
-      if (!(error instanceof UsageError)) throw error;
-      fatal = error;
-    });
+    const exit = await runSubprocess(command, { environment, lease, input: value }).catch(
+      (error: unknown) => {
+        if (!(error instanceof UsageError)) throw error;
+        fatal = error;
+      },
+    );
     if (exit === undefined) return releaseAndStop(job);
     started += 1;
     receivedSignal = exit.receivedSignal;

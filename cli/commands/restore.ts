@@ -18,7 +18,7 @@ import {
   type ConnectionOptions,
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './definition.js';
+import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
 
 interface RestoreKeysOptions extends ConnectionOptions {
   from?: string;

@@ -12,7 +12,7 @@ import {
 import {
   backupDecryptionKeySetting,
   checkNoInlinePrivateKey,
-} from '../../platform/configuration/backup-identity-setting.js';
+} from '../../platform/configuration/backup-decryption-key-setting.js';
 import { backupSettings } from '../../platform/configuration/backup-settings.js';
 import { limitSettings, limitsFromSettings } from '../../platform/configuration/limit-settings.js';
 import {

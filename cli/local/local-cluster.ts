@@ -5,7 +5,7 @@
  */
 import { fetchClusterStatus, type ClusterStatus } from './status-client.js';
 import { ManagedProcess, type ManagedProcessOptions } from './managed-process.js';
-import type { StatusDisplay } from './display.js';
+import type { StatusDisplay } from './status-display.js';
 import type { PlannedProcess } from './process-plan.js';
 
 const startingPollMs = 250;

@@ -14,7 +14,7 @@ import path from 'node:path';
 import {
   backupCredentialsVariable,
   decryptionKeyVariable,
-} from '../../platform/configuration/backup-identity-setting.js';
+} from '../../platform/configuration/backup-decryption-key-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { restartExitCode } from '../../platform/process-lifecycle.js';
 import { environmentPrefix } from '../../platform/configuration/setting-name.js';

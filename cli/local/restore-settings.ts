@@ -3,7 +3,7 @@ import { parseTarget } from '../../core/backup/target-spec.js';
 import {
   backupDecryptionKeySetting,
   checkNoInlinePrivateKey,
-} from '../../platform/configuration/backup-identity-setting.js';
+} from '../../platform/configuration/backup-decryption-key-setting.js';
 import { limitSettings, limitsFromSettings } from '../../platform/configuration/limit-settings.js';
 import { integerSetting, stringSetting, type SettingValues } from '../../platform/configuration/setting.js';
 import { readSettings, type StartupSettings } from '../../platform/process-lifecycle.js';

@@ -8,14 +8,19 @@ import path from 'node:path';
 import { preflightRestore } from '../../backup/index.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
-import { setDecryptionKeyVariable } from '../../platform/configuration/backup-identity-setting.js';
+import { setDecryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { defaultValues } from '../../platform/configuration/setting.js';
 import { failureExitCode, stopOnSighup } from '../../platform/process-lifecycle.js';
 import { StartupError } from '../../platform/startup-error.js';
 import { launcherSettings } from './config.js';
-import { checkRestoreAllowed, DataDirectory, isRestoreInProgress, recordRestoreSource } from './data-directory.js';
-import type { StatusDisplay } from './display.js';
+import {
+  checkRestoreAllowed,
+  DataDirectory,
+  isRestoreInProgress,
+  recordRestoreSource,
+} from './data-directory.js';
+import type { StatusDisplay } from './status-display.js';
 import { LocalCluster } from './local-cluster.js';
 import { formatSharedFlags, planProcesses, type PlannedProcess } from './process-plan.js';
 import { readRestoreSettings } from './restore-settings.js';

@@ -127,7 +127,9 @@ function isBackupAtFault(error: unknown): boolean {
  * Copies the selected backup data from a Kubernetes volume to a local directory, and returns that directory.
  * A restore cannot read from such a volume directly.
  */
-async function copyToScratch(point: Pick<BackupKeyReadRequest, 'store' | 'backup' | 'atMs'>): Promise<string> {
+async function copyToScratch(
+  point: Pick<BackupKeyReadRequest, 'store' | 'backup' | 'atMs'>,
+): Promise<string> {
   const { store, backup, atMs } = point;
   const location = path.join(scratchDirectory, 'copied');
   const catalog = await BackupCatalog.open(await openSerializedTarget(values.from));

@@ -51,7 +51,7 @@ export type {
   ReleaseOptions,
   RetryOptions,
 } from './operations/queue.js';
-export { renew, type RenewOptions } from './operations/renewal.js';
+export { renew, type RenewOptions } from './operations/renew-ttl.js';
 export type { StandardSchema } from './standard-schema.js';
 export type { Token } from './transport/token-source.js';
 export { transaction, type Transaction } from './recipes/transaction.js';

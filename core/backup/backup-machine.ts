@@ -27,7 +27,11 @@ import {
 } from './manifest.js';
 import type { ConsistentCut, ConsistentCutPosition } from './consistent-cut.js';
 import type { ConsistentCutOutcome } from './consistent-cut-coordinator.js';
-import { listBackupSourceWorkers, assignBackupSources, type BackupSourceSelectionInput } from './source-selection.js';
+import {
+  listBackupSourceWorkers,
+  assignBackupSources,
+  type BackupSourceSelectionInput,
+} from './select-source-workers.js';
 
 /**
  * Takes a consistent cut: one log position per partition, all from the same moment. Call `begin` to start or

@@ -94,7 +94,11 @@ export type BackupCommand = CodecValue<typeof backupCommandCodec>;
 export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCommand, { type: T }>;
 
 /** Reports that all rows of a partition are written, and lists the files that contain them. */
-const archived = struct({ run: identifierCodec, partition: partitionNumberCodec, files: list(file, filesMax) });
+const archived = struct({
+  run: identifierCodec,
+  partition: partitionNumberCodec,
+  files: list(file, filesMax),
+});
 /** Reports that these partitions failed and must be read again, by this worker or another. */
 const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 /**
@@ -104,7 +108,10 @@ const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 const finished = struct({
   run: identifierCodec,
   round: u32,
-  items: list(struct({ partition: partitionNumberCodec, epoch: safeIntegerCodec, seq: safeIntegerCodec }), partitionsMax),
+  items: list(
+    struct({ partition: partitionNumberCodec, epoch: safeIntegerCodec, seq: safeIntegerCodec }),
+    partitionsMax,
+  ),
   files: list(file, filesMax),
 });
 /** Response to `publish`. `reason` explains why the manifest was not written, and is '' on success. */

@@ -186,7 +186,10 @@ function firstPending({ pending }: Attempt): string {
   return [...pending][0] ?? 'a worker';
 }
 
-function samePositions(one: readonly ConsistentCutPosition[], other: readonly ConsistentCutPosition[]): boolean {
+function samePositions(
+  one: readonly ConsistentCutPosition[],
+  other: readonly ConsistentCutPosition[],
+): boolean {
   if (one.length !== other.length) return false;
   return one.every(({ partition, epoch, seq }, at) => {
     const same = other[at];

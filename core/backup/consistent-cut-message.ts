@@ -4,11 +4,22 @@
  * `hold` pauses the sequencing of new writes and requests the positions of all partitions that the worker
  * leads. `resume` resumes writes and requests confirmation of those positions.
  */
-import { ascii, list, safeIntegerCodec, struct, u16, stringEnum, type CodecValue } from '../protocol/wire/wire.js';
+import {
+  ascii,
+  list,
+  safeIntegerCodec,
+  struct,
+  u16,
+  stringEnum,
+  type CodecValue,
+} from '../protocol/wire/wire.js';
 
 const partitionsMax = 65_536;
 
-export const consistentCutRequestCodec = struct({ requestId: safeIntegerCodec, step: stringEnum(['hold', 'resume']) });
+export const consistentCutRequestCodec = struct({
+  requestId: safeIntegerCodec,
+  step: stringEnum(['hold', 'resume']),
+});
 
 /**
  * Codec for a request that makes a worker pause writes for up to `holdMs` milliseconds, instead of the

@@ -1,6 +1,10 @@
 /** Tracks which worker archives the log of each partition, and reassigns partitions when a worker fails. */
 import type { WorkerId } from '../ring/ring-record.js';
-import { listBackupSourceWorkers, assignBackupSources, type BackupSourceSelectionInput } from './source-selection.js';
+import {
+  listBackupSourceWorkers,
+  assignBackupSources,
+  type BackupSourceSelectionInput,
+} from './select-source-workers.js';
 
 interface PartitionState {
   worker: WorkerId | null;

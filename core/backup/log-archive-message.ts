@@ -46,7 +46,10 @@ const gather = struct(location);
  */
 const follow = struct({
   ...location,
-  items: list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec, takesGap: boolean }), partitionsMax),
+  items: list(
+    struct({ partition: partitionNumberCodec, seq: safeIntegerCodec, takesGap: boolean }),
+    partitionsMax,
+  ),
 });
 /**
  * Command to close and store the log file being written, as soon as it contains each listed partition up to
@@ -54,7 +57,12 @@ const follow = struct({
  */
 const seal = struct({ run: identifierCodec, items: positions });
 /** Fields of the commands that write a restore point. `content` is a `RestorePoint` as ASCII JSON. */
-const markFields = { ...location, number: safeIntegerCodec, wallMs: timeCodec, content: bytes(messageBytesMax) };
+const markFields = {
+  ...location,
+  number: safeIntegerCodec,
+  wallMs: timeCodec,
+  content: bytes(messageBytesMax),
+};
 const mark = struct(markFields);
 /**
  * Command to write a restore point after checking that the files on which it depends still exist. Workers

@@ -12,7 +12,7 @@ import {
   isTimestamp,
   parseMetadata,
   type JsonValidator,
-} from './metadata.js';
+} from './metadata-encoding.js';
 import { isSafePath } from './target-layout.js';
 
 export interface BackupFile {
@@ -112,7 +112,11 @@ const manifestChecks: Record<string, JsonValidator> = {
   highestEpoch: isNonNegativeInteger,
   mark: (mark) => mark === null || createObjectValidator({ wallMs: isTimestamp })(mark),
   partitions: createListValidator(
-    createObjectValidator({ partition: isPartitionNumber, epoch: isNonNegativeInteger, seq: isNonNegativeInteger }),
+    createObjectValidator({
+      partition: isPartitionNumber,
+      epoch: isNonNegativeInteger,
+      seq: isNonNegativeInteger,
+    }),
   ),
   files: createListValidator(isFile),
   recipients: (keys) => keys === undefined || createListValidator(isString)(keys),

@@ -15,7 +15,7 @@ import {
   isString,
   isTimestamp,
   parseMetadata,
-} from './metadata.js';
+} from './metadata-encoding.js';
 import { isSafePath, timelineDirectory } from './target-layout.js';
 
 /**
@@ -72,7 +72,10 @@ export interface RestorePoint {
 
 export const restorePointFormatVersion = 1;
 
-const isFile = createObjectValidator({ ...dataFileFieldValidators, name: (name) => typeof name === 'string' && isSafePath(name) });
+const isFile = createObjectValidator({
+  ...dataFileFieldValidators,
+  name: (name) => typeof name === 'string' && isSafePath(name),
+});
 
 const checks = {
   release: isString,

@@ -4,7 +4,7 @@
  */
 import type { Limits } from '../limits.js';
 import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
-import type { WorkerRequestSender } from './worker-requests.js';
+import type { WorkerRequestSender } from './worker-request-sender.js';
 import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
 
 export class AccessPolicyPublisher {

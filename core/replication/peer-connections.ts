@@ -2,13 +2,13 @@
  * Handles the opening and closing of peer connections: records the peer's identity and resets the replication
  * progress of its replicas.
  */
-import type { PeerBootRecord } from '../protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../protocol/messages/log-writer-command.js';
 import { maxEpochJump } from '../ring/epoch-bounds.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { PeerFlowControl } from './primary/peer-flow-control.js';
 import type { ReplicaComponents } from './replica-components.js';
-import { isRingMember } from './non-member-filter.js';
+import { isRingMember } from './sender-membership-check.js';
 
 export class PeerConnections {
   constructor(private readonly components: ReplicaComponents) {}

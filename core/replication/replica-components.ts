@@ -20,7 +20,7 @@ import { PrimaryHandover } from './roles/handover.js';
 import { Leadership } from './roles/leadership.js';
 import { RingReconciler } from './roles/ring-reconciler.js';
 import type { ReplicaContext } from './state/replica-context.js';
-import { LogEntryApplier } from './table/applier.js';
+import { LogEntryApplier } from './table/log-entry-applier.js';
 
 export type ReplicaComponents = Readonly<ReturnType<typeof createReplicaComponents>>;
 

@@ -1,6 +1,6 @@
-/** Entry point of every child process that `supervisor.ts` starts. It loads only the code for its `--role`. */
+/** Entry point of every child process that `child-process-starter.ts` starts. It loads only the code for its `--role`. */
 import { parseArgs } from 'node:util';
-import type { ChildProcessRole } from './supervisor.js';
+import type { ChildProcessRole } from './child-process-starter.js';
 
 interface RoleModule {
   createMessageHandler(send: (message: object) => void): (message: never) => Promise<void>;

@@ -1,5 +1,5 @@
 /**
- * Entry point of the pod that serves a backup volume to the workers. See `backup/targets/pvc-server.ts`.
+ * Entry point of the pod that serves a backup volume to the workers. See `backup/targets/backup-file-server.ts`.
  *
  * Do not move or rename this file. The operator writes its path into the pod, and during an upgrade or a
  * rollback the pod's image is from a different release than the operator.
@@ -14,7 +14,7 @@ import { listenOnAddress } from '../../platform/listen.js';
 import { createLogger, createLogCounts } from '../../platform/logger.js';
 import { exitOnUncaughtError, readSettings, stopOnSignals } from '../../platform/process-lifecycle.js';
 import { watchKeyFile } from '../../platform/stream/key-file.js';
-import { createBackupFileServer } from '../../backup/targets/pvc-server.js';
+import { createBackupFileServer } from '../../backup/targets/backup-file-server.js';
 import { DirectoryTarget } from '../../backup/targets/directory-target.js';
 
 const settings = {
@@ -44,7 +44,10 @@ const { values } = readSettings(program, settings, validateClusterKeySettings);
 const { folder, host, logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: 'volume' }, counts: createLogCounts() });
 exitOnUncaughtError(logger);
-const server = createBackupFileServer(new DirectoryTarget(folder), watchKeyFile(values.clusterKeyFile, logger));
+const server = createBackupFileServer(
+  new DirectoryTarget(folder),
+  watchKeyFile(values.clusterKeyFile, logger),
+);
 const port = await listenOnAddress(server, host, values.port);
 logger.info('serving backup volume', { directory: folder, host, port });
 // When the cluster is deleted, this pod terminates with the workers, which still write a final restore point.

@@ -3,8 +3,11 @@
  * Applying them brings all partitions of the backup to the same point in time. The entries are stored
  * decoded, in SQLite tables, so that later releases can read them.
  */
-import { decodeLogEntryChanges, readEntryTransactionResult } from '../../core/protocol/wire/entry-changes.js';
-import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
+import {
+  decodeLogEntryChanges,
+  readEntryTransactionResult,
+} from '../../core/protocol/wire/log-entry-changes.js';
+import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/log-entry.js';
 import { DataFileBuilder, type CompressedBackupFile } from './data-file-builder.js';
 
 /** The log positions of a partition after `afterSeq`, up to and including `throughSeq`. */

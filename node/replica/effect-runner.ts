@@ -4,8 +4,8 @@
  * one transaction.
  */
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
-import type { LogWriterCommand, LogWriterResult } from '../../core/protocol/messages/log-command.js';
-import type { ReplicaEffect } from '../../core/replication/state/effect.js';
+import type { LogWriterCommand, LogWriterResult } from '../../core/protocol/messages/log-writer-command.js';
+import type { ReplicaEffect } from '../../core/replication/state/replica-effect.js';
 import type { WorkerOptions } from '../ports.js';
 
 export interface EffectHandlers {

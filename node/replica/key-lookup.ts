@@ -4,8 +4,8 @@
  */
 import { valueBytesUpperBound } from '../../core/limits.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
-import { findKeyChange } from '../../core/protocol/wire/entry-changes.js';
-import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
 import { jobClaimRecordKey, claimRecordRange } from '../../core/protocol/model/queue.js';
 import { keysToAttachDependent, dependentsMarkerKey } from '../../core/protocol/model/dependent-keys.js';
@@ -17,7 +17,7 @@ import {
   type Transaction,
 } from '../../core/protocol/model/transaction.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import type { ReplicaStateMachine } from '../../core/replication/replica-machine.js';
+import type { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import type { StoredRowsByKey } from '../../core/replication/primary/transactions.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
 import type { KeyValueTable } from '../ports.js';

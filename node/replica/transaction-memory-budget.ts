@@ -5,7 +5,7 @@
  * Without a limit, a hundred such requests exhaust the worker's memory and stall its heartbeats.
  */
 import { largeValueThresholdBytes } from '../../core/limits.js';
-import type { WriteCallback } from '../../core/replication/state/effect.js';
+import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
 import type { Clock } from '../ports.js';
 
 /**

@@ -4,7 +4,7 @@
  */
 import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
-import type { PeerBootRecord } from '../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../core/protocol/messages/log-writer-command.js';
 import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
@@ -15,8 +15,12 @@ import { encodeTransactionResult } from '../../core/protocol/model/transaction.j
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { ClockReading } from '../../core/replication/state/replica-context.js';
 import type { DiskSpace } from '../../core/replication/state/disk-pressure.js';
-import type { ReplicaEffect, ReadCallback, WriteCallback } from '../../core/replication/state/effect.js';
-import { ReplicaStateMachine } from '../../core/replication/replica-machine.js';
+import type {
+  ReplicaEffect,
+  ReadCallback,
+  WriteCallback,
+} from '../../core/replication/state/replica-effect.js';
+import { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import type { StoredWriteState } from '../../core/replication/primary/writes.js';
 import { hasReadLease, isServingPrimary } from '../../core/replication/primary/read-lease.js';
 import { ReplicaStats } from '../../core/replication/state/replica-stats.js';
@@ -30,9 +34,12 @@ import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../por
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { TransactionMemoryBudget } from './transaction-memory-budget.js';
-import type { ChangeFeedReadCallback, LogRangeReadCallback } from '../../core/replication/primary/change-feed-reads.js';
+import type {
+  ChangeFeedReadCallback,
+  LogRangeReadCallback,
+} from '../../core/replication/primary/change-feed-reads.js';
 import type { RangeReadCallback } from '../../core/replication/primary/range-reads.js';
-import { notAppliedOutcome } from '../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -254,7 +261,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.run(this.machine.readRange(this.readClocks(), partition, epoch, read, table, done));
   }
 
-  readChanges(partition: number, epoch: number, read: ChangeFeedReadRequest, done: ChangeFeedReadCallback): void {
+  readChanges(
+    partition: number,
+    epoch: number,
+    read: ChangeFeedReadRequest,
+    done: ChangeFeedReadCallback,
+  ): void {
     if (this.effects.ended) return done(shuttingDown);
     this.run(this.machine.readChanges(this.readClocks(), partition, epoch, read, done));
   }

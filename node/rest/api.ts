@@ -6,7 +6,7 @@ import type { Limits } from '../../core/limits.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import { systemTimers, type Clock } from '../../platform/time/clock.js';
 import { OriginGuard, type AllowedOrigins } from '../../platform/http/origin-guard.js';
-import { LoopbackAuthBypass } from '../../platform/http/loopback-bypass.js';
+import { LoopbackAuthBypass } from '../../platform/http/loopback-auth-bypass.js';
 import type { HealthProbes } from '../../platform/http/probe-routes.js';
 import { RequestErrorBoundary } from '../../platform/http/request-error-boundary.js';
 import type { Logger } from '../../platform/logger.js';

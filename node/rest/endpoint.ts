@@ -7,7 +7,7 @@ import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import type { Limits } from '../../core/limits.js';
 import type { Clock } from '../../platform/time/clock.js';
-import type { Command, CommandResultOf } from '../service/commands.js';
+import type { Command, CommandResultOf } from '../service/operation-registry.js';
 import type { KvService } from '../service/kv-service.js';
 import type { ApiMetrics } from './api-metrics.js';
 

@@ -5,7 +5,7 @@
  */
 import { KvorumError } from '../../core/errors.js';
 import type { Precondition, Version } from '../../core/protocol/model/operation.js';
-import { parseVersion, type VersionList } from '../service/versions.js';
+import { parseVersion, type VersionList } from '../service/key-versions.js';
 import { noWriteCondition } from '../service/write.js';
 
 /** Maximum number of tags per header, limited by the peer protocol. */

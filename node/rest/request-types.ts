@@ -2,7 +2,7 @@
  * The types of all API requests that require authorization. `auth/required-permissions.ts` returns the
  * permissions for each.
  */
-import type { Command } from '../service/commands.js';
+import type { Command } from '../service/operation-registry.js';
 import type { WatchCommand } from '../service/watch/watch-command.js';
 import type { ImportRowRequest } from '../service/import/file-importer.js';
 

@@ -1,8 +1,8 @@
 /** Helpers for the fields of JSON request and response bodies. */
 import { KvorumError, type ErrorCode } from '../../core/errors.js';
 import type { Row, Version } from '../../core/protocol/model/operation.js';
-import { toJsonValueFields } from '../../platform/value-fields.js';
-import { formatVersion } from './versions.js';
+import { toJsonValueFields } from '../../platform/json-value-fields.js';
+import { formatVersion } from './key-versions.js';
 
 /** Returns the `expiresIn` field in seconds, or no field if the key has no TTL or it is unknown. */
 export function remainingTtlSeconds(ms = -1): { expiresIn?: number } {
@@ -35,5 +35,9 @@ export function contentTypeToJson(contentType: string): { contentType?: string }
  * Returns the fields that describe one version of a key's value: the value, its content type and the version.
  */
 export function storedValueToJson(row: Pick<Row, 'value' | 'contentType'>, version: Version): object {
-  return { ...toJsonValueFields(row.value), ...contentTypeToJson(row.contentType), version: formatVersion(version) };
+  return {
+    ...toJsonValueFields(row.value),
+    ...contentTypeToJson(row.contentType),
+    version: formatVersion(version),
+  };
 }

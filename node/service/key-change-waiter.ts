@@ -2,7 +2,7 @@
  * Implements blocking requests for one key: retries the request whenever the key changes, until the result is
  * acceptable or the wait times out.
  */
-import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { Watch, WatchSink } from '../ports.js';
 import type { Caller, OperationContext } from './operation.js';

@@ -8,14 +8,14 @@ import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import type { KvBackend } from '../ports.js';
-import { BlockedClaimRequests } from './claim-waiters.js';
-import { operationForCommand, type Command, type CommandResultOf } from './commands.js';
+import { BlockedClaimRequests } from './blocked-claim-requests.js';
+import { operationForCommand, type Command, type CommandResultOf } from './operation-registry.js';
 import { FileImporter, type ImportSettings } from './import/file-importer.js';
 import type { Caller, OperationContext, TypeTaggedValue } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
 import { resolveWatchPositions, type WatchCommand, type WatchScope } from './watch/watch-command.js';
-import type { WriteCallback } from '../../core/replication/state/effect.js';
+import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {

@@ -11,7 +11,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
-import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
 import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
 import { rangeBoundAfterKey, type KeyRange } from '../../core/protocol/model/key-range.js';
@@ -33,7 +33,7 @@ import {
   encodeTransactionWrite,
   buildTtlReadTransaction,
 } from './store-operations.js';
-import { notAppliedOutcome } from '../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 
 /** A listed key with its remaining TTL or its owner key. A key that never expires has neither. */
 export interface RowWithExpiry extends RangeRow {
@@ -80,7 +80,10 @@ export function nextPageAfterKey({ rows, next }: RangeChunk): Uint8Array | null 
 /**
  * Lists one page. Each row has the value, version and expiry that its key had at one time during the call.
  */
-export function listWithExpiry(store: PageReader, query: RangeQuery): Promise<PageWithExpiry | NotAppliedOutcome> {
+export function listWithExpiry(
+  store: PageReader,
+  query: RangeQuery,
+): Promise<PageWithExpiry | NotAppliedOutcome> {
   return readPage(store, query).catch(unwrapReadFailure);
 }
 
@@ -240,7 +243,9 @@ function readTransaction(store: PageReader, transaction: Transaction): Promise<T
       const result = decodeTransactionOutcome(outcome);
       if (result !== null && result.outcome !== 'tooLarge') return resolve(result);
       const detail = outcome.type === 'unknown' ? outcome.reason : 'a key changed while it was listed';
-      reject(new ReadFailure(outcome.type === 'notApplied' ? outcome : notAppliedOutcome('unavailable', detail)));
+      reject(
+        new ReadFailure(outcome.type === 'notApplied' ? outcome : notAppliedOutcome('unavailable', detail)),
+      );
     });
   });
 }

@@ -72,7 +72,9 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
  */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;
-  const operations = [{ ...transactionOpDefaults, type: 'end', key: clockTickPlaceholderKey, contentType } as const];
+  const operations = [
+    { ...transactionOpDefaults, type: 'end', key: clockTickPlaceholderKey, contentType } as const,
+  ];
   const transaction = { conditions: [], operations, reads: [] };
   return { ...encodeTransactionWrite(transaction, idempotencyKey, defaultLimits), key };
 }

@@ -3,8 +3,8 @@ import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
-import type { BlockedClaimRequests } from './claim-waiters.js';
-import type { WriteCallback } from '../../core/replication/state/effect.js';
+import type { BlockedClaimRequests } from './blocked-claim-requests.js';
+import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
 export interface TypeTaggedValue {

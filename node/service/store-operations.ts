@@ -5,7 +5,7 @@
  * therefore not change between releases, or a retry during a rolling upgrade would be rejected.
  */
 import type { Limits } from '../../core/limits.js';
-import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type {
   NotAppliedOutcome,
   Version,
@@ -23,7 +23,7 @@ import {
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
 import { noWriteCondition, type Condition, type Expiry, type Put, type Write } from './write.js';
-import { notAppliedOutcome } from '../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 import { notAppliedError } from './json-fields.js';
 
 /** A request that the store could not complete. */
@@ -83,7 +83,13 @@ export function toStoreOperation(
   const { value, contentType, expiry } = write;
   if (expiry === null && write.notBeforeMs === undefined)
     return { type, key, value, contentType, precondition, idempotencyKey };
-  return buildSingleKeyTransaction(key, precondition, buildPutOperations(write, wallMs), idempotencyKey, limits);
+  return buildSingleKeyTransaction(
+    key,
+    precondition,
+    buildPutOperations(write, wallMs),
+    idempotencyKey,
+    limits,
+  );
 }
 
 /** Returns a transaction on one key whose result contains the key's previous version, but not its value. */
@@ -227,7 +233,10 @@ export const incompleteResultFailure: StoreFailure = {
 };
 
 /** The result of a request whose idempotency key was already used for a different request. */
-export const idempotencyConflictResult = notAppliedOutcome('idempotencyConflict', 'the idempotency key was used before');
+export const idempotencyConflictResult = notAppliedOutcome(
+  'idempotencyConflict',
+  'the idempotency key was used before',
+);
 
 /**
  * The kinds of transaction rejection whose response includes the current rows of the keys involved. They

@@ -4,7 +4,10 @@
  * state. It uses no threads, clocks or randomness, so the simulator runs it too.
  */
 import { isRuleEnabled } from '../../core/safety-rules.js';
-import type { LogWriterCommand, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type {
+  LogWriterCommand,
+  RecoveredLocalStore,
+} from '../../core/protocol/messages/log-writer-command.js';
 import type { LogFile, LogSummary } from './log/log-file.js';
 import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';

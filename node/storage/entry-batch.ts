@@ -4,7 +4,7 @@
  *
  *   per group: partition u16 | epoch f64 | entry count u32 | per entry: byte count u32, bytes
  */
-import type { Entry } from '../../core/protocol/wire/entry.js';
+import type { Entry } from '../../core/protocol/wire/log-entry.js';
 
 export interface LogEntryGroup {
   partition: number;

@@ -9,8 +9,12 @@
 import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
 import type { Limits } from '../../core/limits.js';
-import type { Entry } from '../../core/protocol/wire/entry.js';
-import type { LogWriterCommand, LogWriterResult, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { Entry } from '../../core/protocol/wire/log-entry.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+  RecoveredLocalStore,
+} from '../../core/protocol/messages/log-writer-command.js';
 import { ThreadClock } from '../../platform/time/thread-clock.js';
 import type { ReplicationLogStore } from '../ports.js';
 import { CommitStrategy } from './log/commit-strategy.js';
@@ -249,7 +253,12 @@ export class LogStore implements ReplicationLogStore {
   /**
    * Completes a batch and calls its callbacks. `ms` is the disk time, or null if nothing had to be written.
    */
-  private settle(batch: LogBatch, results: LogWriterResult[], outcome: CommitOutcome, ms: number | null): void {
+  private settle(
+    batch: LogBatch,
+    results: LogWriterResult[],
+    outcome: CommitOutcome,
+    ms: number | null,
+  ): void {
     const isCommitted = this.file.settle(outcome);
     if (outcome === 'full') this.checkpoints.onDiskFull();
     if (outcome === 'locked') this.options.onLocked(this.options.paths.log, 'written');

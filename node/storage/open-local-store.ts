@@ -3,7 +3,7 @@
  * threads. This is the worker's only entry point to the store.
  */
 import path from 'node:path';
-import type { RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
 import { LogStore, type LogStoreOptions } from './log-store.js';
 import { FileLockReporter, describeLockHolders, type LockedFile } from './lock-holders.js';

@@ -12,7 +12,12 @@ import { packEntryGroups } from './entry-batch.js';
 import type { FileLockReason } from './lock-holders.js';
 import type { StorageStats } from './storage-stats.js';
 import { StorageThread } from './storage-thread.js';
-import type { EntryBatchToApply, ApplyOutcome, StagedSnapshotChunk, ChunkStagingOutcome } from './table/table-file.js';
+import type {
+  EntryBatchToApply,
+  ApplyOutcome,
+  StagedSnapshotChunk,
+  ChunkStagingOutcome,
+} from './table/table-file.js';
 import type { SnapshotChunk } from './table/partition-snapshot.js';
 import type {
   TableResult,
@@ -132,13 +137,20 @@ export class TableStore implements KeyValueTable {
     return this.connection.open ? freePageBytes(this.connection) : 0;
   }
 
-  apply(batches: readonly EntryBatchToApply[], dataFormat: number, done: (outcome: ApplyOutcome) => void): void {
+  apply(
+    batches: readonly EntryBatchToApply[],
+    dataFormat: number,
+    done: (outcome: ApplyOutcome) => void,
+  ): void {
     const packed = packEntryGroups(batches);
     const id = this.register('applied', ({ outcome }) => done(outcome));
     this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
   }
 
-  private register<K extends keyof TableResultByRequest>(type: K, done: (result: TableResultByRequest[K]) => void): number {
+  private register<K extends keyof TableResultByRequest>(
+    type: K,
+    done: (result: TableResultByRequest[K]) => void,
+  ): number {
     const id = this.nextId;
     this.nextId += 1;
     this.pending.set(id, (result) => {

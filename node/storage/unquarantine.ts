@@ -140,7 +140,8 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
     for (const file of [log, table]) withDatabase(file, checkpointEntireWal);
   } catch (error) {
-    if (error instanceof StoreIdentityMismatchError) throw new UnquarantineError(error.message, { cause: error });
+    if (error instanceof StoreIdentityMismatchError)
+      throw new UnquarantineError(error.message, { cause: error });
     if (error instanceof FileLockedError) {
       const holders = describeLockHolders(log) || describeLockHolders(table) || 'another process';
       throw new UnquarantineError(

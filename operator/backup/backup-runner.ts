@@ -14,9 +14,9 @@ import {
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import { formatBackupId, timelineDirectory } from '../../core/backup/target-layout.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
-import type { BackupSourceSelectionInput } from '../../core/backup/source-selection.js';
+import type { BackupSourceSelectionInput } from '../../core/backup/select-source-workers.js';
 import { formatTarget, type TargetSpec } from '../../core/backup/target-spec.js';
-import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import { hasCapability } from '../../core/protocol/model/boot-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { toAsciiJson } from '../../platform/http/response.js';
@@ -255,7 +255,11 @@ export function availableWorkers({ workers }: ControllerStatusInput) {
  * Returns the ring configuration and worker states from which the replicas to back up are selected. Returns
  * null if the controller does not have that information yet.
  */
-export function toSourceSelectionInput({ record, workers, view }: ControllerStatusInput): BackupSourceSelectionInput | null {
+export function toSourceSelectionInput({
+  record,
+  workers,
+  view,
+}: ControllerStatusInput): BackupSourceSelectionInput | null {
   return record === null || view === null ? null : { record, workers };
 }
 

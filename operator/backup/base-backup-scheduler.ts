@@ -4,7 +4,7 @@
  * create restore points.
  */
 import type { BackupSummary } from '../../core/backup/backup-message.js';
-import type { LogArchiveCoordinator } from '../../core/backup/log-archive.js';
+import type { LogArchiveCoordinator } from '../../core/backup/log-archive-coordinator.js';
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';

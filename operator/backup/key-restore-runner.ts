@@ -13,7 +13,7 @@ import {
 } from '../../core/backup/key-restore-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
-import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { randomId } from '../../platform/random.js';
 import type { Clock } from '../ports.js';

@@ -1,14 +1,14 @@
 /**
  * Runs continuous archiving of the replication log in the controller, if it is configured. Archiving restarts
  * when the cluster is recreated, or starts a new timeline after confirmed data loss. The state machine in
- * `core/backup/log-archive.ts` makes the decisions; this module passes it timer ticks, worker reports and
+ * `core/backup/log-archive-coordinator.ts` makes the decisions; this module passes it timer ticks, worker reports and
  * consistent cuts. `BaseBackupScheduler` starts a full backup when the archive has no base.
  */
-import { LogArchiveCoordinator } from '../../core/backup/log-archive.js';
+import { LogArchiveCoordinator } from '../../core/backup/log-archive-coordinator.js';
 import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-archive-message.js';
 import { timelineDirectory } from '../../core/backup/target-layout.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
-import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { toAsciiJson } from '../../platform/http/response.js';
 import type { LogArchiveStats } from '../metrics/log-archive-stats.js';

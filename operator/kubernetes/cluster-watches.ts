@@ -13,7 +13,12 @@ import {
 } from './api/api-objects.js';
 import { describeApiFailure, type ClusterContext } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
-import { commonLabels, clusterObjectNames, formatLabelSelector, workerSelector } from './objects/object-names.js';
+import {
+  commonLabels,
+  clusterObjectNames,
+  formatLabelSelector,
+  workerSelector,
+} from './objects/object-names.js';
 import { collectionPath, nodesPath, type Resource } from './api/resource-paths.js';
 
 export interface ClusterWatchesOptions extends ClusterContext {

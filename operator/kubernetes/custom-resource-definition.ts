@@ -107,6 +107,8 @@ export async function applyCrd(
 ): Promise<string | null> {
   const metadata = { ...definition.metadata, ...(resourceVersion === undefined ? {} : { resourceVersion }) };
   const url = crdPath(nameOf(definition));
-  const response = await transport.request(serverSideApplyRequest(url, { ...definition, metadata }, definitionManager));
+  const response = await transport.request(
+    serverSideApplyRequest(url, { ...definition, metadata }, definitionManager),
+  );
   return response.type === 'done' ? null : describeApiFailure(response);
 }

@@ -7,7 +7,7 @@ import type { ClusterStatus } from '../../core/control/status/cluster-status.js'
 import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
 import type { Limits } from '../../core/limits.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import type { ControllerLogEvent } from '../controller.js';
 import { OperatorStats } from '../metrics/operator-stats.js';
 import { ClusterEvents } from '../events/cluster-events.js';
@@ -22,7 +22,7 @@ import { TestRestoreReconciler } from './backups/test-restore-reconciler.js';
 import { ServingCertificate } from './serving-certificate.js';
 import { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterReconciler } from './cluster-reconciler.js';
-import { ClusterResourceProvider } from './cluster-source.js';
+import { ClusterResourceProvider } from './cluster-resource-provider.js';
 import { ClusterWatches } from './cluster-watches.js';
 import { ControllerHost, type ControllerHostOptions } from './controller-host.js';
 import {

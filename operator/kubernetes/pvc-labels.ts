@@ -3,7 +3,7 @@
  * release 0.2.0 keeps producing such PVCs, because its volume claim template is immutable. A failure is
  * logged once and does not block reconciliation.
  */
-import type { ClusterObjectWriter } from './cluster-actions.js';
+import type { ClusterObjectWriter } from './cluster-object-writer.js';
 import type { ClusterContext } from './api/api-transport.js';
 
 const retryMs = 60_000;

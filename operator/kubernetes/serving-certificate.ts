@@ -136,7 +136,10 @@ export class ServingCertificate {
   private async issueWithCertManager(cluster: KvorumCluster): Promise<string> {
     const { tls } = clusterObjectNames(cluster.name);
     const { namespace } = cluster;
-    const request = serverSideApplyRequest(objectPath('certificates', namespace, tls), certificateRequest(cluster));
+    const request = serverSideApplyRequest(
+      objectPath('certificates', namespace, tls),
+      certificateRequest(cluster),
+    );
     const response = await this.options.transport.request(request);
     requireSuccess(response, `Certificate ${tls}`);
     const stored = await this.read('secrets', tls);

@@ -6,7 +6,7 @@ import {
 } from '../../core/control/status/cluster-status.js';
 import { reconfigurationKinds } from '../../core/control/workers/controller-stats.js';
 import { countRepairBacklog, type RepairBacklog } from '../../core/control/status/repair-backlog.js';
-import type { ControllerStatusInput } from '../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import { ProgressEstimate } from '../../core/status-snapshot/progress-estimate.js';
 import type { Metrics } from '../../platform/metrics/metrics.js';
 import {

@@ -5,7 +5,7 @@
  */
 import type { ReconfigurationKind } from '../../core/control/reconfiguration-task.js';
 import { durationBuckets, latencyBuckets } from '../../core/histogram.js';
-import { counter, gauge, histogram } from '../../platform/metrics/declaration.js';
+import { counter, gauge, histogram } from '../../platform/metrics/metric-declarations.js';
 import { processMetrics } from '../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../platform/stream/stream-metrics.js';
 

@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Timers } from '../ports.js';
-import type { StatusSnapshotFeed } from './snapshot-feed.js';
+import type { StatusSnapshotFeed } from './status-snapshot-feed.js';
 
 export interface SseClientsOptions {
   feed: StatusSnapshotFeed;

@@ -3,7 +3,7 @@ import { buildClusterStatus } from '../../core/control/status/cluster-status.js'
 import { EventLog, type StoredEvent } from '../events/event-log.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { Timers } from '../ports.js';
-import { StatusSnapshotFeed, type StatusSnapshotSource } from './snapshot-feed.js';
+import { StatusSnapshotFeed, type StatusSnapshotSource } from './status-snapshot-feed.js';
 import { SseClients } from './sse-clients.js';
 import { ActivityPoller, type ActivityFetcher } from './activity-poller.js';
 

@@ -65,7 +65,10 @@ function load(file: string, previous: readonly AccessGrant[]): Load {
  * Returns the grants from the previous version of the policy file that stay in effect. A grant is kept if no
  * valid document has its name, and an invalid document has either the same name or an unreadable one.
  */
-function retained(previous: readonly AccessGrant[], { grants, rejected }: ParsedPolicyDocuments): AccessGrant[] {
+function retained(
+  previous: readonly AccessGrant[],
+  { grants, rejected }: ParsedPolicyDocuments,
+): AccessGrant[] {
   const valid = new Set(grants.map(({ name }) => name));
   const invalid = new Set(rejected.map(({ name }) => name));
   return previous.filter(({ name }) => !valid.has(name) && (invalid.has(name) || invalid.has(null)));

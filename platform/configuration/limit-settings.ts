@@ -1,6 +1,12 @@
 /** Exposes every protocol limit as a setting, with the same name in the launcher, controller and worker. */
 import { defaultLimits, validateLimits, valueBytesUpperBound, type Limits } from '../../core/limits.js';
-import { byteSizeSetting, durationSetting, integerSetting, type NumericRange, type Setting } from './setting.js';
+import {
+  byteSizeSetting,
+  durationSetting,
+  integerSetting,
+  type NumericRange,
+  type Setting,
+} from './setting.js';
 
 export type LimitSettings = { [K in keyof Limits]: Setting<number> };
 

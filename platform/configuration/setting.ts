@@ -46,7 +46,12 @@ export interface NumericRange {
 const unbounded: NumericRange = { min: 0, max: Number.MAX_SAFE_INTEGER };
 
 /** Checks that `value` is an integer within `range`. `format` formats the bounds in the error message. */
-function checkRange(value: number, range: NumericRange, text: string, format: (bound: number) => string): number {
+function checkRange(
+  value: number,
+  range: NumericRange,
+  text: string,
+  format: (bound: number) => string,
+): number {
   if (!Number.isSafeInteger(value)) throw new SettingError(`must be an integer, not '${text}'`);
   if (value >= range.min && value <= range.max) return value;
   const upperBound = range.max === Number.MAX_SAFE_INTEGER ? '' : ` and at most ${format(range.max)}`;

@@ -7,7 +7,7 @@ import { request, type IncomingMessage } from 'node:http';
 import { internalAuthorizationHeader } from '../access/internal-token.js';
 import { dial } from '../stream/transport.js';
 import type { ClusterKey, ClusterKeys } from '../stream/cluster-keys.js';
-import { readStreamWithLimit } from '../read-at-most.js';
+import { readStreamWithLimit } from '../read-stream-with-limit.js';
 
 export interface InternalRequest {
   url: string;

@@ -12,7 +12,7 @@ import type {
   GaugeDeclaration,
   HistogramDeclaration,
   LabelValues,
-} from './declaration.js';
+} from './metric-declarations.js';
 
 export type Labels = Record<string, string>;
 /**
@@ -85,7 +85,10 @@ export class Metrics {
     });
   }
 
-  gauge(declaration: GaugeDeclaration, read: () => MetricSample<number> | Promise<MetricSample<number>>): void {
+  gauge(
+    declaration: GaugeDeclaration,
+    read: () => MetricSample<number> | Promise<MetricSample<number>>,
+  ): void {
     if (declaration.perPartition && !this.perPartition) return;
     const known = labelCombinations(declaration.labels);
     const metric: Gauge = new Gauge({
@@ -155,7 +158,9 @@ function toLines(name: string, labels: Labels, distribution: BucketHistogram) {
   ];
 }
 
-function samples<T extends number | BucketHistogram>(sample: MetricSample<T>): Iterable<readonly [Labels, T]> {
+function samples<T extends number | BucketHistogram>(
+  sample: MetricSample<T>,
+): Iterable<readonly [Labels, T]> {
   return typeof sample === 'number' || sample instanceof BucketHistogram ? [[{}, sample]] : sample;
 }
 

@@ -1,6 +1,6 @@
 /** Declarations of the metrics that every Kvorum process exports. */
 import { latencyBuckets } from '../../core/histogram.js';
-import { counter, gauge, histogram } from './declaration.js';
+import { counter, gauge, histogram } from './metric-declarations.js';
 
 export const processMetrics = {
   build: gauge(

@@ -2,7 +2,11 @@
  * The handshake of peer connections. The first frame in each direction is a `HandshakeHello` that identifies the
  * sender. If the two ends are incompatible, the connection is rejected before any other frame is processed.
  */
-import { helloCodec, protocolVersion, type HandshakeHello } from '../../core/protocol/messages/peer-message.js';
+import {
+  helloCodec,
+  protocolVersion,
+  type HandshakeHello,
+} from '../../core/protocol/messages/peer-message.js';
 import { parseDeploymentId, isSameDeployment } from '../../core/protocol/model/boot-id.js';
 import { decode, encode, Reader, u16 } from '../../core/protocol/wire/wire.js';
 
@@ -63,7 +67,10 @@ export function parseHandshakeHello(payload: Uint8Array): HandshakeHello {
 }
 
 /** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
-export function validateHandshakeHello(self: HandshakeIdentity, hello: HandshakeHello): HandshakeRejection | null {
+export function validateHandshakeHello(
+  self: HandshakeIdentity,
+  hello: HandshakeHello,
+): HandshakeRejection | null {
   if (hello.clusterId !== self.clusterId) return 'cluster_mismatch';
   if (!isSameDeployment(parseDeploymentId(self.runId), parseDeploymentId(hello.runId)))
     return 'deployment_mismatch';

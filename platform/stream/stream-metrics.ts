@@ -1,5 +1,5 @@
 /** Metrics for peer connections: opened, closed and rejected connections, and bytes transferred. */
-import { counter } from '../metrics/declaration.js';
+import { counter } from '../metrics/metric-declarations.js';
 import { closeReasons, type CloseReason, type TrafficCounters } from './framed-stream.js';
 import { handshakeRejections, type HandshakeRejection } from './handshake.js';
 import type { CounterMetric, Metrics } from '../metrics/metrics.js';

@@ -115,7 +115,9 @@ export class StreamServer {
     }
     const mismatch = validateHandshakeHello(self, hello);
     const isMember = mismatch === null || mismatch === 'duplicate_id';
-    stream.sendFrame(isMember ? encodeHandshakeHello(self, this.handler.seen(hello)) : encodeRedactedHandshakeHello(self));
+    stream.sendFrame(
+      isMember ? encodeHandshakeHello(self, this.handler.seen(hello)) : encodeRedactedHandshakeHello(self),
+    );
     if (stream.purpose === 'probe') {
       stream.close('stopped');
       return;

@@ -74,5 +74,10 @@ export class AbandonedDisks {
 }
 
 function holds(log: LogView | null | undefined, { epoch, seq }: Version): boolean {
-  return log !== null && log !== undefined && seq <= log.lastSeq && epochAtLogPosition(log.epochStarts, seq) === epoch;
+  return (
+    log !== null &&
+    log !== undefined &&
+    seq <= log.lastSeq &&
+    epochAtLogPosition(log.epochStarts, seq) === epoch
+  );
 }

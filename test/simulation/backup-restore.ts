@@ -4,15 +4,27 @@
  * it survives. The surviving history must be linearizable.
  */
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
-import { rewriteTransactionResultEpoch, rewriteExpiryRecordEpoch } from '../../core/backup/version-rewrite.js';
+import {
+  rewriteTransactionResultEpoch,
+  rewriteExpiryRecordEpoch,
+} from '../../core/backup/rewrite-restored-versions.js';
 import {
   isSameRestoreCommand,
   type RestoreSourceBackup,
   type RestoreCommand,
   type RestoreState,
 } from '../../core/backup/restore-message.js';
-import { decodeLogEntryChanges, readEntryTransactionResult, encodeLogEntryChanges } from '../../core/protocol/wire/entry-changes.js';
-import { encodeEntry, decodeEntryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/entry.js';
+import {
+  decodeLogEntryChanges,
+  readEntryTransactionResult,
+  encodeLogEntryChanges,
+} from '../../core/protocol/wire/log-entry-changes.js';
+import {
+  encodeEntry,
+  decodeEntryContent,
+  isMultiKeyEntry,
+  type Entry,
+} from '../../core/protocol/wire/log-entry.js';
 import type { Version } from '../../core/protocol/model/operation.js';
 import { latestDataFormat } from '../../core/ring/data-format.js';
 import { hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
@@ -265,7 +277,10 @@ function entryInEpoch(entry: Entry, epoch: number): Entry {
     const changes = decodeLogEntryChanges(entry).map((change) => {
       return { ...change, value: rewriteExpiryRecordEpoch(change.key, change.value, epoch) };
     });
-    renewed = encodeLogEntryChanges(changes, rewriteTransactionResultEpoch(readEntryTransactionResult(entry), epoch));
+    renewed = encodeLogEntryChanges(
+      changes,
+      rewriteTransactionResultEpoch(readEntryTransactionResult(entry), epoch),
+    );
   }
   return encodeEntry({ ...content, version: { epoch, seq: entry.seq }, value: renewed }, checksum);
 }

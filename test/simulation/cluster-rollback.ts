@@ -3,7 +3,7 @@
  * directory does. The cluster cannot detect this. Later writes are lost, but clients still hold their
  * versions.
  */
-import type { Entry } from '../../core/protocol/wire/entry.js';
+import type { Entry } from '../../core/protocol/wire/log-entry.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { BackupRestorer } from '../../node/ports.js';
 import type { HistoryCall } from './checkers/history.js';

@@ -3,10 +3,10 @@
  * present or absent, and must fit that key's history.
  */
 import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
-import { toKeyString } from '../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type { RangeQuery } from '../../core/protocol/model/range-query.js';
 import type { RangeChunk } from '../../core/protocol/messages/range-read.js';
-import { createKeyRangePredicate } from '../../core/replication/primary/range-merge.js';
+import { createKeyRangePredicate } from '../../core/replication/primary/merge-unapplied-entries.js';
 import type { ReadResult } from './checkers/history.js';
 import type { Random } from './random.js';
 import { valueText } from './storage/value-text.js';

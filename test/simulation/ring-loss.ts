@@ -3,7 +3,12 @@
  * usually recoverable: one worker has the latest configurations on disk, and the others can confirm that no
  * later one matters. Otherwise a simulated administrator confirms the possible data loss.
  */
-import { fenceQuorumSize, includesReplica, hostsAnyReplica, type RingRecord } from '../../core/ring/ring-record.js';
+import {
+  fenceQuorumSize,
+  includesReplica,
+  hostsAnyReplica,
+  type RingRecord,
+} from '../../core/ring/ring-record.js';
 import type { Nemesis } from './nemesis.js';
 import type { Random } from './random.js';
 import type { WorkerNode } from './worker-node.js';

@@ -4,7 +4,7 @@
  */
 import { enableAllRules } from '../../core/safety-rules.js';
 import { partitionOf } from '../../core/ring/hash.js';
-import { setThresholds } from '../../core/thresholds.js';
+import { setThresholds } from '../../core/performance-thresholds.js';
 import { prefixes } from '../support/workloads/keys.js';
 import { mutateClient } from './applications/client-mutations.js';
 import { installVirtualRuntime } from './applications/virtual-runtime.js';

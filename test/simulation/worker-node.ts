@@ -8,7 +8,7 @@ import {
   workerReportFrameCodec,
   type WorkerReport,
 } from '../../core/protocol/messages/control-message.js';
-import type { PeerBootRecord, RecoveredLocalStore } from '../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord, RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import { peerFrameCodec } from '../../core/protocol/messages/peer-codec.js';
 import { hasCapability } from '../../core/protocol/model/boot-id.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';

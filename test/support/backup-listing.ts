@@ -1,6 +1,6 @@
 /** Shortcuts for tests that list and open the backups in a target. */
 import { BackupCatalog } from '../../backup/read/backup-catalog.js';
-import { PointInTimeReader, type PointInTimeReaderOptions } from '../../backup/read/point-in-time.js';
+import { PointInTimeReader, type PointInTimeReaderOptions } from '../../backup/read/point-in-time-reader.js';
 import { scanBackupTarget } from '../../backup/read/scan-target.js';
 import type { BackupTarget } from '../../backup/targets/target.js';
 import type { RecoveryTarget, StoredBackup } from '../../core/backup/select-recovery-point.js';

@@ -2,7 +2,7 @@
 import { computed, effect, signal } from '@preact/signals';
 import { trackUrlChanges, currentRoute, replaceRoute } from './router.js';
 import { KeyList } from './key-list.js';
-import { KeyChangeWatcher, type WatchConnectionState } from './live-changes.js';
+import { KeyChangeWatcher, type WatchConnectionState } from './key-change-watcher.js';
 import { SelectedKey } from './selected-key.js';
 import { formatRoute, type Route } from './route.js';
 import { isPermitted, canList } from './permissions.js';

@@ -6,8 +6,8 @@ import { LiveIndicator, NavigationBar, Button } from '../components/layout.js';
 import { isNewKeyFormOpen, watchConnectionState, selectedKey } from './app-state.js';
 import { KeyListView } from './key-list-view.js';
 import { KeyView } from './key-view.js';
-import type { WatchConnectionState } from './live-changes.js';
-import { NewKeyForm } from './new-key.js';
+import type { WatchConnectionState } from './key-change-watcher.js';
+import { NewKeyForm } from './new-key-form.js';
 import {
   signIn,
   retrySignIn,
@@ -64,7 +64,9 @@ function Header() {
         </p>
       ) : null}
       {signedInIdentity.value === null ? null : (
-        <LiveIndicator state={watchConnectionState.value}>{liveLabels[watchConnectionState.value]}</LiveIndicator>
+        <LiveIndicator state={watchConnectionState.value}>
+          {liveLabels[watchConnectionState.value]}
+        </LiveIndicator>
       )}
     </NavigationBar>
   );

@@ -2,7 +2,7 @@
  * Form for replacing a key's value with typed text or a file. The write is conditional on the loaded version.
  */
 import { useSignal } from '@preact/signals';
-import { ValueDraftForm } from './draft-form.js';
+import { ValueDraftForm } from './value-draft-form.js';
 import type { SelectedKey, StoredValue, ValueDraft } from './selected-key.js';
 import { detectLineEnding, decodeUtf8 } from './format-value.js';
 import { ValueInputFields } from './value-fields.js';

@@ -4,7 +4,7 @@ import { Icon, Button, ErrorMessage } from '../components/layout.js';
 import { currentRoute } from './router.js';
 import { openNewKeyForm, keyList, filterByPrefix } from './app-state.js';
 import { pageSize, type KeyPage, type KeyListRow } from './key-list.js';
-import { EscapedKeyName } from './key-text.js';
+import { EscapedKeyName } from './escaped-key-name.js';
 import { formatRoute, buildBreadcrumbs, parentPrefix } from './route.js';
 import { signedInIdentity, userAccessRules } from './session.js';
 import { elideMiddle } from './format-value.js';

@@ -6,7 +6,7 @@ import { currentRoute } from './router.js';
 import { ConflictView } from './conflict-view.js';
 import { EditForm } from './edit-form.js';
 import { HistoryView } from './history-view.js';
-import { EscapedKeyName } from './key-text.js';
+import { EscapedKeyName } from './escaped-key-name.js';
 import type { ValueDraft, SelectedKey, StoredValue } from './selected-key.js';
 import { formatRoute } from './route.js';
 import { canWrite } from './permissions.js';

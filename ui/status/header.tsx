@@ -71,9 +71,15 @@ function ClusterDetails() {
   const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
   return (
     <dl class="facts">
-      <DescriptionListItem name="Ring version">{ringVersion === 0 ? missingValueText : formatCount(ringVersion)}</DescriptionListItem>
-      <DescriptionListItem name="Epoch">{epochCounter === 0 ? missingValueText : formatCount(epochCounter)}</DescriptionListItem>
-      <DescriptionListItem name="Replicas">{replicationFactor === 0 ? missingValueText : replicationFactor}</DescriptionListItem>
+      <DescriptionListItem name="Ring version">
+        {ringVersion === 0 ? missingValueText : formatCount(ringVersion)}
+      </DescriptionListItem>
+      <DescriptionListItem name="Epoch">
+        {epochCounter === 0 ? missingValueText : formatCount(epochCounter)}
+      </DescriptionListItem>
+      <DescriptionListItem name="Replicas">
+        {replicationFactor === 0 ? missingValueText : replicationFactor}
+      </DescriptionListItem>
       <DescriptionListItem name="Controller">
         <span class="ending" title={controller}>
           <bdi>{controller}</bdi>

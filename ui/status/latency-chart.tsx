@@ -28,7 +28,9 @@ const figureSlots = 3;
  */
 const current = computed(() => Math.floor(snapshotTime.value / latencyHistory.value.slotMs));
 const first = computed(() => current.value + 1 - latencyHistory.value.slotsMax);
-const minutes = computed(() => Math.round((latencyHistory.value.slotMs * latencyHistory.value.slotsMax) / 60_000));
+const minutes = computed(() =>
+  Math.round((latencyHistory.value.slotMs * latencyHistory.value.slotsMax) / 60_000),
+);
 const scale = computed(() => latencyScale(latencyHistory.value.slots));
 
 export function LatencyChart() {

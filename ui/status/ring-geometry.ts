@@ -36,7 +36,10 @@ export function segmentIndexAtPoint(x: number, y: number, count: number): number
 
 export function pointOnCircle(turn: number, radius: number): [x: number, y: number] {
   const angle = 2 * Math.PI * turn;
-  return [round(ringCenterCoordinate + radius * Math.sin(angle)), round(ringCenterCoordinate - radius * Math.cos(angle))];
+  return [
+    round(ringCenterCoordinate + radius * Math.sin(angle)),
+    round(ringCenterCoordinate - radius * Math.cos(angle)),
+  ];
 }
 
 /** Returns the SVG path of a circular arc. */

@@ -3,7 +3,7 @@ import { clusterSummary, hasStatusSnapshot } from './cluster-state.js';
 import { EventList } from './event-list.js';
 import { Header } from './header.js';
 import { LatencyChart } from './latency-chart.js';
-import { RingDiagram } from './ring.js';
+import { RingDiagram } from './ring-diagram.js';
 import { OperationList } from './operation-list.js';
 import { WorkerTable } from './worker-table.js';
 

@@ -3,7 +3,13 @@ import type { ComponentChildren } from 'preact';
 import type { WorkerSnapshot, WorkerState } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatRestartSafety } from '../../core/status-snapshot/restart-safety-message.js';
 import { DescriptionListItem, Icon } from '../components/layout.js';
-import { formatBytes, formatCount, formatDuration, formatList, missingValueText } from '../components/format.js';
+import {
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatList,
+  missingValueText,
+} from '../components/format.js';
 import { Card } from './card.js';
 import {
   heartbeatAges,
@@ -132,7 +138,11 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       <HeartbeatCell index={index} />
       <Cell name="restart" modifier={restart.safe ? '' : 'kept'}>
         {/* A worker that is not serving can be restarted at any time. */}
-        {['unreachable', 'starting', 'leaving'].includes(state) ? missingValueText : restart.safe ? 'safe' : 'unsafe'}
+        {['unreachable', 'starting', 'leaving'].includes(state)
+          ? missingValueText
+          : restart.safe
+            ? 'safe'
+            : 'unsafe'}
       </Cell>
     </tr>
   );

@@ -29,7 +29,11 @@ export function readKubeConfig(context: string | undefined): KubeConfig {
  * Lists the Kubernetes objects at the API path `path`. Throws a `KvorumError` with `applied: 'nothing'` if
  * the request fails.
  */
-export async function listResourceItems<Item>(config: KubeConfig, path: string, timeoutMs: number): Promise<Item[]> {
+export async function listResourceItems<Item>(
+  config: KubeConfig,
+  path: string,
+  timeoutMs: number,
+): Promise<Item[]> {
   const server = config.getCurrentCluster()?.server ?? '';
   let status: number;
   let text: string;

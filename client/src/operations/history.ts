@@ -2,7 +2,12 @@
 import { rejectLegacyOptions } from './legacy-names.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { asHttpCollection, rowValueBytes, fetchPaginatedRows, type JsonRow } from '../transport/json-request.js';
+import {
+  asHttpCollection,
+  rowValueBytes,
+  fetchPaginatedRows,
+  type JsonRow,
+} from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -59,7 +64,13 @@ export async function* history(
 ): AsyncGenerator<HistoryEntry, void, undefined> {
   const store = asHttpCollection(collection);
   const query = { key: store.prefix + key };
-  for await (const row of fetchPaginatedRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
+  for await (const row of fetchPaginatedRows<HistoryRow>(
+    store,
+    '/v1/history',
+    query,
+    'versions',
+    callOptions,
+  )) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
   }
@@ -146,7 +157,13 @@ async function readLatestRows(
 ): Promise<HistoryRow[]> {
   const query = { ...range, values: 'true', includeTtl: 'true', key: store.prefix + key };
   const rows: HistoryRow[] = [];
-  for await (const row of fetchPaginatedRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions)) {
+  for await (const row of fetchPaginatedRows<HistoryRow>(
+    store,
+    '/v1/history',
+    query,
+    'versions',
+    callOptions,
+  )) {
     rows.push(row);
     // Versions from before the key was created are not needed.
     if (row.created === true || rows.length === Number(range.limit)) break;

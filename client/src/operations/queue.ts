@@ -2,7 +2,7 @@
  * Job queues with at-least-once delivery. A queue is a key prefix that contains a `{tag}`, and each job is an
  * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
  */
-import { acquireOrReleaseOnAbort } from '../recipes/acquire.js';
+import { acquireOrReleaseOnAbort } from '../recipes/cancellable-lock-request.js';
 import type { Collection, Entry, WriteResult } from '../collection.js';
 import { invalidRequestError } from '../errors.js';
 import type { ClockReading } from '../recipes/keepalive-timing.js';

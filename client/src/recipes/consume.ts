@@ -226,7 +226,9 @@ class Consumer<Value> {
     const prefix = store.prefix + this.queue;
     // The delimiter collapses the dead-letter queue into one row without a key.
     const query = { prefix, delimiter: deadLetterSegment, limit: '10' };
-    for await (const { key } of fetchPaginatedRows<{ key?: string }>(store, '/v1/keys', query, 'keys', { signal }))
+    for await (const { key } of fetchPaginatedRows<{ key?: string }>(store, '/v1/keys', query, 'keys', {
+      signal,
+    }))
       if (key !== undefined && belongsToQueue(prefix, key)) return true;
     return false;
   }

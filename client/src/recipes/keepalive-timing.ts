@@ -36,7 +36,10 @@ export function startKeepaliveTiming(since: ClockReading, ttlMs: number): Keepal
   return { ttlMs, since, renewAtMs: since.monotonicMs + ttlMs / renewalsPerTtl };
 }
 
-export function timingAfterFailedRenewal(timing: KeepaliveTiming, { monotonicMs }: ClockReading): KeepaliveTiming {
+export function timingAfterFailedRenewal(
+  timing: KeepaliveTiming,
+  { monotonicMs }: ClockReading,
+): KeepaliveTiming {
   return { ...timing, renewAtMs: monotonicMs + Math.min(retryDelayMs, timing.ttlMs / renewalsPerTtl) };
 }
 

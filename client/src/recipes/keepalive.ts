@@ -13,7 +13,7 @@ import {
   type KeepaliveTiming,
 } from './keepalive-timing.js';
 import type { Lock } from './lock.js';
-import { renew } from '../operations/renewal.js';
+import { renew } from '../operations/renew-ttl.js';
 import { sleep } from '../transport/timeout.js';
 
 export interface HeldLockOrClaim {

@@ -1,5 +1,5 @@
 /** `withLock`: a distributed lock, implemented as a key whose TTL is renewed while the work runs. */
-import { acquireOrReleaseOnAbort } from './acquire.js';
+import { acquireOrReleaseOnAbort } from './cancellable-lock-request.js';
 import { text } from '../codecs.js';
 import type { Collection } from '../collection.js';
 import {

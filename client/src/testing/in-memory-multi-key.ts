@@ -63,7 +63,11 @@ export const multiKeyHandlers: Record<string, RequestHandler | undefined> = {
 
 const maxPageRows = 1_000;
 
-function performBatch(table: FakeStoreTable, _parameters: URLSearchParams, init: FetchInit): FakeHttpResponse {
+function performBatch(
+  table: FakeStoreTable,
+  _parameters: URLSearchParams,
+  init: FetchInit,
+): FakeHttpResponse {
   const operations = JSON.parse(String(init.body ?? '')) as Operation[];
   const problem = validateOperations(operations);
   if (problem !== undefined) return problem;
@@ -82,7 +86,11 @@ function validateOperations(operations: readonly Operation[]): FakeHttpResponse 
  *
  * @param transaction - The writes of the same transaction, which may create or delete the owner key.
  */
-function isWritable(table: FakeStoreTable, write: Operation, transaction: readonly Operation[] = []): boolean {
+function isWritable(
+  table: FakeStoreTable,
+  write: Operation,
+  transaction: readonly Operation[] = [],
+): boolean {
   if (findFailedPrecondition(write, table.get(write.key)) !== undefined) return false;
   if (write.owner === undefined) return true;
   const stored = table.get(write.owner);
@@ -115,7 +123,11 @@ function deleteKeys(table: FakeStoreTable, prefix: string, isAll: boolean): Fake
   return okResponse({ deleted: keys.length, complete: true });
 }
 
-function listKeys(table: FakeStoreTable, parameters: URLSearchParams, { method }: FetchInit): FakeHttpResponse {
+function listKeys(
+  table: FakeStoreTable,
+  parameters: URLSearchParams,
+  { method }: FetchInit,
+): FakeHttpResponse {
   const text = (name: string) => parameters.get(name) ?? '';
   const [prefix, delimiter, after] = ['prefix', 'delimiter', 'after'].map(text) as [string, string, string];
   if (method === 'DELETE') return deleteKeys(table, prefix, text('all') === 'true');

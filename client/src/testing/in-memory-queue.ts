@@ -23,7 +23,12 @@ export function isValidDelay(seconds: number): boolean {
 }
 
 /** Stores a job under a unique key that sorts behind the queue's other jobs, and returns that key. */
-export function storeJob(table: FakeStoreTable, queue: string, row: FakeStoreRow, delaySeconds: number): string {
+export function storeJob(
+  table: FakeStoreTable,
+  queue: string,
+  row: FakeStoreRow,
+  delaySeconds: number,
+): string {
   const [epoch = 0, seq = 0] = row.version.split('-').map(Number);
   const numbers = table.keys(queue).map((key) => jobNumber.exec(key.slice(queue.length))?.[0]);
   const number = Math.max(seq, Number(numbers.findLast((found) => found !== undefined) ?? 0) + 1);
@@ -49,7 +54,11 @@ export function enqueueJob(
 }
 
 /** Ends a claim. The parameter `release` is `backoff`, `cancel`, or a delay in seconds. */
-export function releaseJob(table: FakeStoreTable, key: string, parameters: URLSearchParams): FakeHttpResponse {
+export function releaseJob(
+  table: FakeStoreTable,
+  key: string,
+  parameters: URLSearchParams,
+): FakeHttpResponse {
   const mode = parameters.get('release') ?? '';
   const minAttempt = Number(parameters.get('minAttempt'));
   const isValid = mode === 'backoff' && Number.isInteger(minAttempt) && minAttempt >= 1 && minAttempt <= 1e6;
@@ -113,7 +122,10 @@ export async function claimJob(
       const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
       const claimed = { ...row, version, heldUntil: now + 1_000 * ttl, attempts: attempt, delivery };
       table.put(key, claimed);
-      const response = okResponse({ key, ...rowToJsonFields(claimed), claimExpiresIn: ttl, attempt }, version);
+      const response = okResponse(
+        { key, ...rowToJsonFields(claimed), claimExpiresIn: ttl, attempt },
+        version,
+      );
       const waited = String((now - startedAt) / 1_000);
       return { ...response, headers: { ...response.headers, 'kvorum-waited-seconds': waited } };
     }

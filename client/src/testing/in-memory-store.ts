@@ -154,7 +154,11 @@ export class MemoryStore {
 }
 
 /** Returns a single-key request in the form of a batch operation. */
-function parseWrite(key: string, parameters: URLSearchParams, { method, headers }: FetchInit): FakeStoreWrite {
+function parseWrite(
+  key: string,
+  parameters: URLSearchParams,
+  { method, headers }: FetchInit,
+): FakeStoreWrite {
   const ttl = parameters.get('renew') ?? parameters.get('ttl') ?? undefined;
   return {
     op: ['renew', 'increment'].find((name) => parameters.has(name)) ?? method.toLowerCase(),

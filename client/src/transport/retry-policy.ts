@@ -82,7 +82,11 @@ export function recordAttempt(call: CallState, outcome: AttemptOutcome): CallSta
 }
 
 /** Decides the next step. `call` must already include the attempt; see {@link recordAttempt}. */
-export function decideRetry(call: CallState, outcome: AttemptOutcome, input: RetryDecisionInput): RetryDecision {
+export function decideRetry(
+  call: CallState,
+  outcome: AttemptOutcome,
+  input: RetryDecisionInput,
+): RetryDecision {
   if (outcome.type === 'answer') {
     const { status, code } = outcome;
     if (code === 'done') return { type: 'return' };
@@ -101,7 +105,11 @@ export function decideRetry(call: CallState, outcome: AttemptOutcome, input: Ret
  * because they cannot amplify an overload. One is the retry of a request that was never sent. The other is
  * the first retry after a worker failure, which all calls pending on that worker need at the same time.
  */
-function retry(call: CallState, outcome: AttemptOutcome, input: RetryDecisionInput): RetryDecision | undefined {
+function retry(
+  call: CallState,
+  outcome: AttemptOutcome,
+  input: RetryDecisionInput,
+): RetryDecision | undefined {
   const hasResponse = outcome.type === 'answer';
   const isFinal = hasResponse
     ? !transientStatuses.has(outcome.status)

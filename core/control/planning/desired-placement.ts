@@ -8,7 +8,7 @@
 import { planPlacement, type PartitionPlacement, type PlacementMember } from '../../ring/placement.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { supportsDataFormat } from '../ring/format-gate.js';
+import { supportsDataFormat } from '../ring/data-format-upgrade-gate.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 /**

@@ -16,7 +16,7 @@ import {
   type PlannerInput,
 } from './planner-input.js';
 import { countPrimaryReachability, isPrimaryPartitioned } from './reachability.js';
-import { planEmergencyReplacement } from './plan-replacement.js';
+import { planEmergencyReplacement } from './plan-voter-replacement.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { isWorkerUp } from '../workers/worker-directory.js';
 

@@ -10,7 +10,7 @@ import { DesiredPlacement } from './desired-placement.js';
 import { planFailovers } from './plan-failover.js';
 import { planStorageCleanup } from './plan-storage-cleanup.js';
 import { planHandovers } from './plan-handover.js';
-import { canStartVoterReplacement, planReplacements } from './plan-replacement.js';
+import { canStartVoterReplacement, planReplacements } from './plan-voter-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 
 const replacementsMax = 8;

@@ -26,7 +26,7 @@ import {
   type WorkerRecord,
 } from '../workers/worker-directory.js';
 import { isSamePartitionConfig } from '../reconfiguration/partition-reconfiguration.js';
-import { voterLossReason } from './plan-replacement.js';
+import { voterLossReason } from './plan-voter-replacement.js';
 import type { PlannerInput } from './planner-input.js';
 
 export interface LostPartition {

@@ -2,7 +2,12 @@
  * The two ring updates of a reconfiguration: allocating its epoch, and committing the new configuration. Each
  * checks a precondition per partition, so that it can be applied to a newer ring than it was planned on.
  */
-import { includesReplica, type PartitionRecord, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import {
+  includesReplica,
+  type PartitionRecord,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { isSamePartitionConfig, type PartitionReconfiguration } from './partition-reconfiguration.js';
 

@@ -140,7 +140,9 @@ function isListed(response: FenceResponse, record: PartitionRecord): boolean {
 function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
   const { bootCount, runId } = response;
-  const boots = peers.flatMap(({ peerRuns }) => peerRuns).filter((boot) => isSameReplicaIdentity(boot, response));
+  const boots = peers
+    .flatMap(({ peerRuns }) => peerRuns)
+    .filter((boot) => isSameReplicaIdentity(boot, response));
   return boots.some(
     (boot) => boot.bootCount > bootCount || (boot.bootCount === bootCount && boot.runId !== runId),
   );

@@ -90,7 +90,10 @@ function sameIdentities(a: readonly ReplicaIdentity[], b: readonly ReplicaIdenti
  * Returns the partition's voters after the reconfiguration. A planned voter replacement is skipped if it
  * would remove the newly chosen leader.
  */
-export function votersAfterReconfiguration(item: PartitionReconfiguration, chosen: ReplicaIdentity): ReplicaIdentity[] {
+export function votersAfterReconfiguration(
+  item: PartitionReconfiguration,
+  chosen: ReplicaIdentity,
+): ReplicaIdentity[] {
   const { task, base } = item;
   const plain = base.voters.map(({ id, storeId }) => ({ id, storeId }));
   if (task.replacement === null) return plain;
@@ -107,7 +110,8 @@ export function recordSyncProgress(
 ): boolean {
   const before = item.synced.length;
   for (const identity of response.synced) {
-    if (isVoterOf(item.voters, identity) && !includesReplica(item.synced, identity)) item.synced.push(identity);
+    if (isVoterOf(item.voters, identity) && !includesReplica(item.synced, identity))
+      item.synced.push(identity);
   }
   const further = response.progress > item.progress || item.synced.length > before;
   item.progress = Math.max(item.progress, response.progress);

@@ -7,7 +7,12 @@
  */
 import type { ControlRequest, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { Limits } from '../../limits.js';
-import { includesReplica, type ReplicaIdentity, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
+import {
+  includesReplica,
+  type ReplicaIdentity,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
   selectLeader,

@@ -28,7 +28,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { EffectEmitter } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import { initialEpochAfterRestore } from './epoch-clock.js';
-import { latestCommonDataFormat } from './format-gate.js';
+import { latestCommonDataFormat } from './data-format-upgrade-gate.js';
 import { buildInitialRing, type ClusterTopology } from './ring-bootstrap.js';
 
 export type RingRestoreStep =
@@ -91,7 +91,8 @@ export class RestoredRingBuilder {
       text: this.responseOf(worker)?.failed ?? '',
     }));
     const failure =
-      failures.find(({ text }) => isPermanentRestoreFailure(text)) ?? failures.find(({ text }) => text !== '');
+      failures.find(({ text }) => isPermanentRestoreFailure(text)) ??
+      failures.find(({ text }) => text !== '');
     if (failure !== undefined) {
       const waitingFor = `the backup to be restored; ${failure.id} reports: ${failure.text}`;
       return { type: 'wait', waitingFor, failure: parseRestoreFailure(failure.text) };

@@ -8,7 +8,7 @@ import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
 import { latestDataFormat, oldestDataFormat } from '../../ring/data-format.js';
 import type { RingMember, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { allWorkersReadLatestFormat } from './format-gate.js';
+import { allWorkersReadLatestFormat } from './data-format-upgrade-gate.js';
 import { toRingMember } from './membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 

@@ -6,7 +6,11 @@
  * that copy is used anyway. Partitions whose configuration is in doubt are reinitialized from the remaining
  * disks. All other partitions stay unchanged.
  */
-import { dataLossConfirmationToken, type UnconfirmedDataLoss, type LostPartition } from '../planning/unsafe-recovery.js';
+import {
+  dataLossConfirmationToken,
+  type UnconfirmedDataLoss,
+  type LostPartition,
+} from '../planning/unsafe-recovery.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 import type { RingRecoveryPlan, RingRecoveryResponse } from './plan-ring-recovery.js';
@@ -37,7 +41,11 @@ export function findRingRecoveryDataLoss(
   if (unreachable.length + replaced.length + foreign.length < missing.length) return null;
   if (!unreachable.every((id) => isGone(id, input))) return null;
   const partitions = uncertain.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
-  const code = dataLossConfirmationToken(input.workers, partitions, `${ring.version} ${[...missing].sort().join()}`);
+  const code = dataLossConfirmationToken(
+    input.workers,
+    partitions,
+    `${ring.version} ${[...missing].sort().join()}`,
+  );
   return { code, partitions, unreachable, replaced, stale: [], foreign };
 }
 

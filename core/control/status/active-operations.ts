@@ -22,7 +22,10 @@ const noProgress = { done: 0, elapsedMs: null, remainingMs: null, lagEntries: 0 
  * Lists the running reconfigurations for display. Batches of the same kind are merged, so that the user sees
  * a single failover instead of one per batch.
  */
-function listReconfigurations(view: PlannerInput, batches: readonly Reconfiguration[]): ActiveOperationSnapshot[] {
+function listReconfigurations(
+  view: PlannerInput,
+  batches: readonly Reconfiguration[],
+): ActiveOperationSnapshot[] {
   const operations = new Map<string, ActiveOperationSnapshot>();
   for (const batch of batches) {
     if (batch.kind === null) continue;

@@ -27,7 +27,7 @@ import {
   type WorkerStatus,
 } from './cluster-status.js';
 import { liveVoters, servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
-import type { ControllerStatusInput } from './controller-view.js';
+import type { ControllerStatusInput } from './controller-status-input.js';
 import { listActiveOperations } from './active-operations.js';
 import { assessRestartSafety } from './restart-safety.js';
 

@@ -14,15 +14,15 @@ import {
   type RingRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
-import { isFullyReplicated } from './settling-partitions.js';
-import { voterLossReason } from '../planning/plan-replacement.js';
+import { isFullyReplicated } from './out-of-sync-partitions.js';
+import { voterLossReason } from '../planning/plan-voter-replacement.js';
 import { hasQuorum, isPartitionHealthy, type PlannerInput } from '../planning/planner-input.js';
 import {
   findUnconfirmedDataLoss,
   type UnconfirmedDataLoss,
   type LostPartition,
 } from '../planning/unsafe-recovery.js';
-import type { ControllerStatusInput } from './controller-view.js';
+import type { ControllerStatusInput } from './controller-status-input.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import type { PartitionStateCounts, WorkerOverview } from '../../status-snapshot/cluster-snapshot.js';
 

@@ -6,7 +6,7 @@
 import { type PlannerInput, servingPrimaryReport } from '../planning/planner-input.js';
 import type { ReconfigurationOutcome } from '../reconfiguration-task.js';
 import { ReconfigurationEventBatcher, type ReconfigurationEvent } from './reconfiguration-events.js';
-import { OutOfSyncPartitionTracker } from './settling-partitions.js';
+import { OutOfSyncPartitionTracker } from './out-of-sync-partitions.js';
 import { primaryReachesQuorum } from '../planning/reachability.js';
 
 /**

@@ -1,6 +1,6 @@
 /** Counts the replicas that must still be created or moved to reach the desired placement, for display. */
 import type { PlannerInput } from '../planning/planner-input.js';
-import { voterLossReason } from '../planning/plan-replacement.js';
+import { voterLossReason } from '../planning/plan-voter-replacement.js';
 
 export interface RepairBacklog {
   /** Replicas to be rebuilt, because their worker or store is gone or the partition has too few. */

@@ -18,7 +18,7 @@ import {
   type ClusterStatus,
   type WorkerStatus,
 } from './cluster-status.js';
-import type { ControllerStatusInput } from './controller-view.js';
+import type { ControllerStatusInput } from './controller-status-input.js';
 
 export interface RestartSafety extends RestartSafetySnapshot {
   id: WorkerId;

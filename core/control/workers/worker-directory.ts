@@ -244,7 +244,10 @@ export function isWorkerUp(worker: WorkerRecord | undefined, identity: ReplicaId
  * Returns whether the epochs that a worker's local store has promised were checked against the ring
  * configuration since the worker started.
  */
-export function arePromisedEpochsVerified(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): boolean {
+export function arePromisedEpochsVerified(
+  worker: WorkerRecord | undefined,
+  { storeId }: ReplicaIdentity,
+): boolean {
   return worker?.storeId === storeId && worker.compared;
 }
 

@@ -9,7 +9,7 @@ import {
   partitionListCodec,
   versionCodec,
 } from '../wire/message-fields.js';
-import type { Entry } from '../wire/entry.js';
+import type { Entry } from '../wire/log-entry.js';
 import type { NotAppliedOutcome, Version } from '../model/operation.js';
 import { list, safeIntegerCodec, struct, u32, stringEnum, type CodecValue } from '../wire/wire.js';
 

@@ -96,7 +96,11 @@ const lead = struct({
   requestId: safeIntegerCodec,
   epoch: safeIntegerCodec,
   storeId: identifierCodec,
-  items: partitionListCodec({ syncedEpoch: safeIntegerCodec, lastSeq: safeIntegerCodec, voters: list(identity, 15) }),
+  items: partitionListCodec({
+    syncedEpoch: safeIntegerCodec,
+    lastSeq: safeIntegerCodec,
+    voters: list(identity, 15),
+  }),
 });
 
 /**

@@ -11,7 +11,7 @@ import {
   shortTextCodec,
   versionCodec,
 } from '../wire/message-fields.js';
-import type { Entry } from '../wire/entry.js';
+import type { Entry } from '../wire/log-entry.js';
 import type { NotAppliedOutcome } from '../model/operation.js';
 import { boolean, list, safeIntegerCodec, struct, u32, stringEnum, type CodecValue } from '../wire/wire.js';
 
@@ -77,4 +77,6 @@ export type HistoryResponse = CodecValue<typeof historyResponseCodec>;
 export type HistoryQuery = Omit<HistoryRequest, 'partition' | 'epoch'>;
 
 export type HistoryResult =
-  { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number } | { type: 'gone' } | NotAppliedOutcome;
+  | { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number }
+  | { type: 'gone' }
+  | NotAppliedOutcome;

@@ -1,5 +1,5 @@
 /** Detects a stale disk by comparing the boot history of a local store with its last known state. */
-import type { PeerBootRecord, BootRecord } from '../messages/log-command.js';
+import type { PeerBootRecord, BootRecord } from '../messages/log-writer-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**

@@ -9,7 +9,7 @@
  *                                    dependent key (see `dependent-keys.ts`).
  *   \0t DEADLINE (16 digits) KEY  -> empty
  */
-import { toKeyString } from '../wire/entry.js';
+import { toKeyString } from '../wire/log-entry.js';
 import type { Version } from './operation.js';
 
 /** Maximum length of a key with a TTL, in bytes. It leaves space for the prefixes of its internal keys. */

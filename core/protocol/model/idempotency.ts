@@ -12,7 +12,7 @@
  *
  * HTTP strips leading spaces from header values, so a client cannot supply a scoped ID.
  */
-import { toKeyString } from '../wire/entry.js';
+import { toKeyString } from '../wire/log-entry.js';
 import type { WriteOperation } from './operation.js';
 
 /** Returns the base64url-encoded cryptographic hash of a Latin-1 string followed by optional bytes. */

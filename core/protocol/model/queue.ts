@@ -7,7 +7,7 @@
  *
  * Claims and attempt counts are stored under internal keys (`job-records.ts`).
  */
-import { toKeyString } from '../wire/entry.js';
+import { toKeyString } from '../wire/log-entry.js';
 import { buildInternalKey, expiryRecordKey, expiringKeyBytesMax } from './expiry.js';
 import type { KeyRange } from './key-range.js';
 import type { Version } from './operation.js';
@@ -86,7 +86,10 @@ function numberedKey(queue: string, number: number): string {
 }
 
 /** Returns the key range of the jobs in `queue` whose job number is `from` or higher. */
-export function jobKeyRangeFromNumber(queue: Uint8Array, from: number): { start: Uint8Array; end: Uint8Array } {
+export function jobKeyRangeFromNumber(
+  queue: Uint8Array,
+  from: number,
+): { start: Uint8Array; end: Uint8Array } {
   const name = toKeyString(queue);
   return { start: keyStringToBytes(numberedKey(name, from)), end: keyStringToBytes(`${name}1`) };
 }
@@ -100,7 +103,10 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
 /** Returns the key range of the claim records for a range of jobs. */
 export function claimRecordRange({ start, end }: KeyRange): KeyRange {
   // The expiry records of data keys follow the last claim record.
-  return { start: jobClaimRecordKey(start), end: end === null ? expiryRecordKey(Uint8Array.of(1)) : jobClaimRecordKey(end) };
+  return {
+    start: jobClaimRecordKey(start),
+    end: end === null ? expiryRecordKey(Uint8Array.of(1)) : jobClaimRecordKey(end),
+  };
 }
 
 /**

@@ -3,7 +3,7 @@
  * as the value of a write and becomes one log entry. Its result contains the rows that it read and the
  * numbers that it computed.
  */
-import { toKeyString } from '../wire/entry.js';
+import { toKeyString } from '../wire/log-entry.js';
 import { expiryRecordKey } from './expiry.js';
 import { jobAttemptCountKey } from './job-records.js';
 import { jobClaimRecordKey, deadLetterToJobKey } from './queue.js';

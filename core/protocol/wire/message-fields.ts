@@ -1,6 +1,16 @@
 /** Field codecs and size limits that several messages share. */
 import { notAppliedReasons } from '../model/operation.js';
-import { ascii, bytes, list, optional, safeIntegerCodec, struct, u16, stringEnum, type Codec } from './wire.js';
+import {
+  ascii,
+  bytes,
+  list,
+  optional,
+  safeIntegerCodec,
+  struct,
+  u16,
+  stringEnum,
+  type Codec,
+} from './wire.js';
 
 /**
  * Maximum size of an entry, a snapshot chunk or a whole message. It exceeds the largest value plus its key
@@ -25,7 +35,11 @@ export function partitionListCodec<F extends Record<string, Codec<unknown>>>(fie
 }
 
 /** The fields that identify one boot (process start) of a worker's local store. */
-export const bootIdentityFields = { storeId: identifierCodec, bootCount: safeIntegerCodec, runId: identifierCodec };
+export const bootIdentityFields = {
+  storeId: identifierCodec,
+  bootCount: safeIntegerCodec,
+  runId: identifierCodec,
+};
 export const entryBytesCodec = bytes(messageBytesMax);
 export const keyCodec = bytes(1_024);
 /** Codec for a content type or an idempotency key. */

@@ -7,15 +7,15 @@
  *                                                           \-> snapshot offer -> staged -> report -^
  */
 import type { Limits } from '../../limits.js';
-import { parseEntry, type Entry } from '../../protocol/wire/entry.js';
-import type { EpochStart } from '../../protocol/messages/log-command.js';
+import { parseEntry, type Entry } from '../../protocol/wire/log-entry.js';
+import type { EpochStart } from '../../protocol/messages/log-writer-command.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { LogEntryApplier } from '../table/applier.js';
+import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { resetLogTimeFromEntry, resetLogTime } from '../state/log-time.js';
+import { resetLogTimeFromEntry, resetLogTime } from '../state/partition-clock.js';
 import { maxRetainedEpochStarts, type SyncLogToLeaderCommand } from '../state/partition-log.js';
 import {
   sumEntryBytesUpToSeq,

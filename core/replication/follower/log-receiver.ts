@@ -4,15 +4,15 @@
  * the replica's promise is treated as the leader.
  */
 import { assert } from '../../assert.js';
-import { parseEntry, type Entry } from '../../protocol/wire/entry.js';
+import { parseEntry, type Entry } from '../../protocol/wire/log-entry.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { LogEntryApplier } from '../table/applier.js';
+import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { FollowerCatchUp } from './catch-up.js';
-import { resetLogTimeFromEntry } from '../state/log-time.js';
+import { resetLogTimeFromEntry } from '../state/partition-clock.js';
 import {
   sumEntryBytesUpToSeq,
   updateStalenessBound,

@@ -7,7 +7,7 @@ import {
   type ChangeFeedReadOutcome,
   type ChangeFeedReadRequest,
 } from '../../protocol/messages/change-feed-message.js';
-import type { Entry } from '../../protocol/wire/entry.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
 import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../protocol/messages/history-message.js';
 import type { Version } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
@@ -15,7 +15,7 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
 import { epochAtLogPosition, type PartitionLog } from '../state/partition-log.js';
 import { takeEntriesUpToBytes, type Replica } from '../state/replica.js';
-import { notAppliedOutcome } from './admission.js';
+import { notAppliedOutcome } from './request-admission.js';
 import type { ReadHandler } from './reads.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
@@ -39,7 +39,12 @@ export class ChangeFeedReader {
     private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, leader: LeaderState, read: ChangeFeedReadRequest, done: ChangeFeedReadCallback): void {
+  read(
+    replica: Replica,
+    leader: LeaderState,
+    read: ChangeFeedReadRequest,
+    done: ChangeFeedReadCallback,
+  ): void {
     const { log } = replica;
     const { after } = read;
     if (after === null) return this.readEnd(replica, leader, done);
@@ -133,5 +138,9 @@ function positionAt({ log }: Replica, seq: number): Version {
  */
 export function isLogRetainedFrom(log: KnownEpochs, { epoch, seq }: Version): boolean {
   if (seq < log.durable.baseSeq || seq > log.lastSeq) return false;
-  return seq === 0 || !isRuleEnabled('position-matches-epoch') || epochAtLogPosition(log.epochStarts, seq) === epoch;
+  return (
+    seq === 0 ||
+    !isRuleEnabled('position-matches-epoch') ||
+    epochAtLogPosition(log.epochStarts, seq) === epoch
+  );
 }

@@ -3,12 +3,12 @@
  * key cannot be deleted or expire while it has dependents: the request is rejected, and the caller must
  * delete the dependents first.
  */
-import { toKeyString } from '../../protocol/wire/entry.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { expiryRecordKey, expiryIndexKey, formatExpiryRecord } from '../../protocol/model/expiry.js';
 import type { NotAppliedOutcome, Row, Version, WriteOutcome } from '../../protocol/model/operation.js';
 import { dependentsMarkerKey, dependentRecordKey } from '../../protocol/model/dependent-keys.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { notAppliedOutcome } from './admission.js';
+import { notAppliedOutcome } from './request-admission.js';
 import {
   isSameVersion,
   type KeyState,
@@ -84,8 +84,14 @@ export function attachDependentKey(key: Uint8Array, owner: Uint8Array, state: Ke
   return [
     buildPutChange(expiryRecordKey(key), expiry, before === null),
     buildPutChange(dependentRecordKey(owner, key), emptyValueBytes, true),
-    buildPutChange(dependentsMarkerKey(owner), emptyValueBytes, state.of(dependentsMarkerKey(owner)) === null),
-    ...(before === null || before.owner !== undefined ? [] : [buildDeleteChange(expiryIndexKey(before.at, key))]),
+    buildPutChange(
+      dependentsMarkerKey(owner),
+      emptyValueBytes,
+      state.of(dependentsMarkerKey(owner)) === null,
+    ),
+    ...(before === null || before.owner !== undefined
+      ? []
+      : [buildDeleteChange(expiryIndexKey(before.at, key))]),
   ];
 }
 
@@ -96,8 +102,13 @@ export function attachDependentKey(key: Uint8Array, owner: Uint8Array, state: Ke
 export function deleteDependentKey(key: Uint8Array, owner: Uint8Array, state: KeyState): Change[] {
   const expiry = getStoredExpiryRecord(key, state);
   if (expiry?.owner !== toKeyString(owner)) return [buildDeleteChange(dependentRecordKey(owner, key))];
-  const records = [buildDeleteChange(expiryRecordKey(key)), buildDeleteChange(dependentRecordKey(owner, key))];
-  return isSameVersion(state.of(key)?.version, expiry.version) ? [buildDeleteChange(key), ...records] : records;
+  const records = [
+    buildDeleteChange(expiryRecordKey(key)),
+    buildDeleteChange(dependentRecordKey(owner, key)),
+  ];
+  return isSameVersion(state.of(key)?.version, expiry.version)
+    ? [buildDeleteChange(key), ...records]
+    : records;
 }
 
 /**

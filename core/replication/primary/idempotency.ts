@@ -1,5 +1,5 @@
 /** Decides which idempotency record applies to a write, and in which form a new record is written. */
-import { requestDigest, type EntryContent } from '../../protocol/wire/entry.js';
+import { requestDigest, type EntryContent } from '../../protocol/wire/log-entry.js';
 import { isPerKeyIdempotencyId, idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import type { Version, WriteOperation } from '../../protocol/model/operation.js';
 import { hasCapability } from '../../protocol/model/boot-id.js';

@@ -2,12 +2,12 @@
  * Leader side of log reconciliation. The leader responds to a replica's report with the entries after the
  * point of divergence, or with a snapshot if its log has been compacted beyond that point.
  */
-import type { Entry } from '../../protocol/wire/entry.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { findLastCommonPosition } from './divergence.js';
+import { findLastCommonPosition } from './log-divergence.js';
 import type { LeaderState, FollowerProgress } from '../state/leader.js';
 import { maxRetainedEpochStarts } from '../state/partition-log.js';
 import { sumEntryBytesUpToSeq, takeEntriesUpToBytes, type Replica } from '../state/replica.js';

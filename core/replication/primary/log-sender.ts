@@ -3,11 +3,11 @@
  * heartbeats and read lease requests, and processes the responses.
  */
 import { largeValueThresholdBytes } from '../../limits.js';
-import type { Entry } from '../../protocol/wire/entry.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { fullyReplicatedSeq } from '../table/applier.js';
+import { fullyReplicatedSeq } from '../table/log-entry-applier.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext, PeerState } from '../state/replica-context.js';
 import type { LeaderState, FollowerProgress } from '../state/leader.js';
@@ -174,7 +174,12 @@ export class LogSender {
     });
   }
 
-  ack(message: PeerMessageOf<'ack'>, replica: Replica, leader: LeaderState, progress: FollowerProgress): void {
+  ack(
+    message: PeerMessageOf<'ack'>,
+    replica: Replica,
+    leader: LeaderState,
+    progress: FollowerProgress,
+  ): void {
     // Reordered responses can make a follower appear to have lost entries. It is trusted again only when it
     // acknowledges its earlier position.
     if (progress.state === 'distrusted' && message.durableSeq < progress.matchSeq) return;

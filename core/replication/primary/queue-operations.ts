@@ -7,7 +7,7 @@
  *
  * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
  */
-import { toKeyString } from '../../protocol/wire/entry.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax } from '../../protocol/model/expiry.js';
 import {
   jobAttemptCountKey,
@@ -19,7 +19,12 @@ import {
   type JobRecord,
 } from '../../protocol/model/job-records.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
-import { jobClaimRecordKey, jobClaimExpiryName, deadLetterKey, deadLetterToJobKey } from '../../protocol/model/queue.js';
+import {
+  jobClaimRecordKey,
+  jobClaimExpiryName,
+  deadLetterKey,
+  deadLetterToJobKey,
+} from '../../protocol/model/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
 import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import type { TransactionOperation, TransactionRow } from '../../protocol/model/transaction.js';
@@ -206,7 +211,9 @@ function move({ job, current, state }: Target, key: Uint8Array): Change[] | null
   if (state.isNamed(toKeyString(key))) return null;
   const { contentType, value } = current;
   const created: Change = { kind: 'put', created: true, key, contentType, value };
-  const changes = isRuleEnabled('dead-letter-keeps-job') ? [buildDeleteChange(job), created] : [buildDeleteChange(job)];
+  const changes = isRuleEnabled('dead-letter-keeps-job')
+    ? [buildDeleteChange(job), created]
+    : [buildDeleteChange(job)];
   if (expiry === null) return changes;
   const moved = { ...expiry, version: state.evaluation.version };
   return [...changes, ...replaceExpiry(key, getStoredExpiryRecord(key, state), moved)];
@@ -235,7 +242,13 @@ function makeAvailable(target: Target, attempts: number): JobChanges {
   const changes = [...removeRecord(jobClaimExpiryName(job), state), ...rewrite(target)];
   if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
   const [stored, progress] = [state.of(jobAttemptCountKey(job)), { attempts, delivery: null }];
-  const count = writeRecord(jobAttemptsExpiryName(job), stored, jobAttemptCountRetentionMs, progress, state.evaluation);
+  const count = writeRecord(
+    jobAttemptsExpiryName(job),
+    stored,
+    jobAttemptCountRetentionMs,
+    progress,
+    state.evaluation,
+  );
   return { changes: [...changes, ...count] };
 }
 
@@ -250,7 +263,8 @@ function rewrite({ job, current, state }: Target): Change[] {
 
 function attemptsOf({ job, current, state }: Target): number {
   const record =
-    recordFor(current, state.of(jobClaimRecordKey(job))) ?? recordFor(current, state.of(jobAttemptCountKey(job)));
+    recordFor(current, state.of(jobClaimRecordKey(job))) ??
+    recordFor(current, state.of(jobAttemptCountKey(job)));
   return record?.attempts ?? 0;
 }
 

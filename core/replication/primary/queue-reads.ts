@@ -1,8 +1,8 @@
 /**
  * Finds unclaimed jobs when the primary has none cached, by combining the table with the unapplied entries.
  */
-import { findKeyChange } from '../../protocol/wire/entry-changes.js';
-import { toKeyString } from '../../protocol/wire/entry.js';
+import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { parseExpiryRecord } from '../../protocol/model/expiry.js';
 import { prefixUpperBound, type KeyRange } from '../../protocol/model/key-range.js';
 import type { Version } from '../../protocol/model/operation.js';

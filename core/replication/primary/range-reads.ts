@@ -4,14 +4,23 @@
  * read.
  */
 import { assert } from '../../assert.js';
-import { keysChangedByEntry } from '../../protocol/wire/entry-changes.js';
-import type { RangeReadOutcome, PartitionRangeRead, TableRangeResult } from '../../protocol/messages/range-read.js';
+import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
+import type {
+  RangeReadOutcome,
+  PartitionRangeRead,
+  TableRangeResult,
+} from '../../protocol/messages/range-read.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState, UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { mergeRowsWithUnapplied, createKeyRangePredicate, type UnappliedEntriesByKey, type UnappliedKeyEntries } from './range-merge.js';
+import {
+  mergeRowsWithUnapplied,
+  createKeyRangePredicate,
+  type UnappliedEntriesByKey,
+  type UnappliedKeyEntries,
+} from './merge-unapplied-entries.js';
 import { isServingPrimary } from './read-lease.js';
 import { highestReadableSeq, type ReadHandler } from './reads.js';
 
@@ -36,7 +45,12 @@ export class RangeReader {
   }
 
   /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
-  readAsReplica(replica: Replica, read: PartitionRangeRead, table: TableRangeResult, done: RangeReadCallback): boolean {
+  readAsReplica(
+    replica: Replica,
+    read: PartitionRangeRead,
+    table: TableRangeResult,
+    done: RangeReadCallback,
+  ): boolean {
     if (read.consistency !== 'eventual' || !this.reads.answersAsReplica(replica)) return false;
     const part = mergeRowsWithUnapplied(table, committedIn(replica, read.range, table.appliedSeq), read);
     this.context.answer(() => done({ type: 'found', ...part }));
@@ -45,7 +59,12 @@ export class RangeReader {
 }
 
 /** Returns the committed but unapplied entries in a range, using the primary's index by key. */
-function unappliedIn(replica: Replica, leader: LeaderState, range: KeyRange, appliedSeq: number): UnappliedEntriesByKey {
+function unappliedIn(
+  replica: Replica,
+  leader: LeaderState,
+  range: KeyRange,
+  appliedSeq: number,
+): UnappliedEntriesByKey {
   const recent = new Map<string, UnappliedKeyEntries>();
   if (leader.unapplied.size === 0) return recent;
   const isInRange = createKeyRangePredicate(range);

@@ -44,7 +44,11 @@ export function hasReadLease(context: ReplicaContext, replica: Replica, leader: 
  * Returns the time since this replica was last known to be the current primary, in milliseconds, or null if
  * that is unknown.
  */
-export function primaryStalenessMs(context: ReplicaContext, replica: Replica, leader: LeaderState): number | null {
+export function primaryStalenessMs(
+  context: ReplicaContext,
+  replica: Replica,
+  leader: LeaderState,
+): number | null {
   if (hasReadLease(context, replica, leader)) return 0;
   const times = [...leader.peers.values()].map(({ ackedSentAt }) => ackedSentAt).sort((a, b) => b - a);
   const since =

@@ -4,8 +4,13 @@
  * data.
  */
 import { assert } from '../../assert.js';
-import { findKeyChange } from '../../protocol/wire/entry-changes.js';
-import { decodeEntryContent, isMultiKeyEntry, toKeyString, type Entry } from '../../protocol/wire/entry.js';
+import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
+import {
+  decodeEntryContent,
+  isMultiKeyEntry,
+  toKeyString,
+  type Entry,
+} from '../../protocol/wire/log-entry.js';
 import type {
   Operation,
   ReadOperation,
@@ -15,12 +20,18 @@ import type {
 } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { ReadCallback } from '../state/effect.js';
+import type { ReadCallback } from '../state/replica-effect.js';
 import { latestUnappliedSeq, type LeaderState, type PendingRead } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
-import { notAppliedOutcome } from './admission.js';
-import { nextLeadershipCheckRound, primaryStalenessMs, hasReadLease, isRoundAckedByQuorum, isServingPrimary } from './read-lease.js';
+import { notAppliedOutcome } from './request-admission.js';
+import {
+  nextLeadershipCheckRound,
+  primaryStalenessMs,
+  hasReadLease,
+  isRoundAckedByQuorum,
+  isServingPrimary,
+} from './read-lease.js';
 
 /**
  * Sentinel result of a cache lookup. It means that the key's latest value is in the in-memory log, so the
@@ -89,7 +100,8 @@ export class ReadHandler {
   private staleMs(replica: Replica): number | null {
     const { now } = this.context;
     const { leader, freshAt } = replica;
-    if (leader === null || !isServingPrimary(replica)) return freshAt === null ? null : Math.max(0, now - freshAt);
+    if (leader === null || !isServingPrimary(replica))
+      return freshAt === null ? null : Math.max(0, now - freshAt);
     // A read keeps the lease renewed, so that subsequent reads report a staleness of 0.
     leader.readAt = now;
     return primaryStalenessMs(this.context, replica, leader);

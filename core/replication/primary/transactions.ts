@@ -3,8 +3,8 @@
  * so concurrent writes never force a retry. All changes go into one log entry and are therefore committed
  * atomically.
  */
-import { findKeyChange, maxStoredResultBytes } from '../../protocol/wire/entry-changes.js';
-import { toKeyString } from '../../protocol/wire/entry.js';
+import { findKeyChange, maxStoredResultBytes } from '../../protocol/wire/log-entry-changes.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { clockTickPlaceholderKey } from '../../protocol/model/expiry.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
@@ -231,7 +231,8 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
 
 /** Sets the TTL of a key that an earlier operation of the transaction has written. */
 function setTtl({ key, by }: TransactionOperation, state: CurrentState): Performed {
-  if (isOwnerRenewalBlocked(key, state)) state.blockIfOwner(key, state.of(key), getStoredExpiryRecord(key, state)?.at ?? 0);
+  if (isOwnerRenewalBlocked(key, state))
+    state.blockIfOwner(key, state.of(key), getStoredExpiryRecord(key, state)?.at ?? 0);
   return { changes: buildTtlChanges(key, by, state.evaluation.version, state) };
 }
 
@@ -246,7 +247,9 @@ function renew({ key, by }: TransactionOperation, state: CurrentState): Performe
   if (remainingTtlMs(key, state) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
   const changes = buildTtlChanges(key, by, current.version, state);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
-  return state.headOnly ? { changes, numbers: [-1, remainingTtlMsFromChanges(changes, evaluation)] } : { changes };
+  return state.headOnly
+    ? { changes, numbers: [-1, remainingTtlMsFromChanges(changes, evaluation)] }
+    : { changes };
 }
 
 /** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */

@@ -1,5 +1,5 @@
 /** Computes the changes with which a transaction sets, preserves or enforces the expiry time of a key. */
-import type { LogEntryChange } from '../../protocol/wire/entry-changes.js';
+import type { LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
 import {
   expiryRecordKey,
   expiryIndexKey,
@@ -98,7 +98,10 @@ export function remainingTtlMs(key: Uint8Array, state: KeyState): number {
  * Returns the remaining TTL in milliseconds that a key will have once the given changes are applied. The
  * changes must come from {@link buildTtlChanges}.
  */
-export function remainingTtlMsFromChanges([expiry]: readonly Change[], { logTime }: TransactionContext): number {
+export function remainingTtlMsFromChanges(
+  [expiry]: readonly Change[],
+  { logTime }: TransactionContext,
+): number {
   return parseExpiryRecord(expiry?.value ?? emptyValueBytes).at - Math.ceil(logTime);
 }
 
@@ -114,5 +117,7 @@ export function expireKeyIfDue(key: Uint8Array, at: number, state: KeyState): Ch
   if (expiry === null || wasRenewed) return [buildDeleteChange(expiryIndexKey(at, key))];
   if (at > state.evaluation.logTime) return [];
   const records = [buildDeleteChange(expiryRecordKey(key)), buildDeleteChange(expiryIndexKey(at, key))];
-  return isSameVersion(state.of(key)?.version, expiry.version) ? [buildDeleteChange(key), ...records] : records;
+  return isSameVersion(state.of(key)?.version, expiry.version)
+    ? [buildDeleteChange(key), ...records]
+    : records;
 }

@@ -3,13 +3,22 @@
  * data gets the next log position and is acknowledged once a quorum has stored it.
  */
 import { assert } from '../../assert.js';
-import { findKeyChange, readEntryTransactionResult, encodeLogEntryChanges } from '../../protocol/wire/entry-changes.js';
-import { encodeEntry, decodeEntryContent, toKeyString, type EntryContent } from '../../protocol/wire/entry.js';
+import {
+  findKeyChange,
+  readEntryTransactionResult,
+  encodeLogEntryChanges,
+} from '../../protocol/wire/log-entry-changes.js';
+import {
+  encodeEntry,
+  decodeEntryContent,
+  toKeyString,
+  type EntryContent,
+} from '../../protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { WriteCallback } from '../state/effect.js';
+import type { WriteCallback } from '../state/replica-effect.js';
 import {
   indexUnappliedEntry,
   latestUnappliedSeq,
@@ -20,10 +29,10 @@ import {
 import { transactionDataFormat, type Transaction } from '../../protocol/model/transaction.js';
 import { blockedByDependentsOutcome } from './dependent-key-operations.js';
 import { evaluateTransaction, findOwnersWithDependents, type StoredRowsByKey } from './transactions.js';
-import { nextLogTime } from '../state/log-time.js';
+import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
-import type { LogEntryApplier } from '../table/applier.js';
-import { notAppliedOutcome, checkWriteAdmission } from './admission.js';
+import type { LogEntryApplier } from '../table/log-entry-applier.js';
+import { notAppliedOutcome, checkWriteAdmission } from './request-admission.js';
 import {
   isRetryOfRecordedWrite,
   buildIdempotencyFields,
@@ -88,7 +97,14 @@ export class WriteHandler {
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
       if (operation.mayHaveDependents === true && stored.rows !== undefined) {
         const evaluation = this.nextEntry(replica, leader);
-        const owners = findOwnersWithDependents(replica, leader, stored.rows, evaluation, operation.key, current);
+        const owners = findOwnersWithDependents(
+          replica,
+          leader,
+          stored.rows,
+          evaluation,
+          operation.key,
+          current,
+        );
         if (owners.length > 0) return this.context.answer(() => done(blockedByDependentsOutcome(owners)));
       }
     }
@@ -171,7 +187,9 @@ export class WriteHandler {
     };
     if (operation.type === 'transaction')
       outcome.result =
-        first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : readEntryTransactionResult(first);
+        first === undefined
+          ? keyStringToBytes(lookup.reply?.result ?? '')
+          : readEntryTransactionResult(first);
     // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas responded' };
     this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);

@@ -6,7 +6,7 @@
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { acknowledgedPositions } from '../table/applier.js';
+import { acknowledgedPositions } from '../table/log-entry-applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LogReceiver } from '../follower/log-receiver.js';
 import { grantedLeasesExpireAt, type Replica } from '../state/replica.js';

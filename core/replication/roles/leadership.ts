@@ -3,8 +3,8 @@
  * confirms it as primary. It steps down on a higher promise, a newer configuration or a failed local write.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
-import { keysChangedByEntry } from '../../protocol/wire/entry-changes.js';
-import { decodeEntryContent } from '../../protocol/wire/entry.js';
+import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
+import { decodeEntryContent } from '../../protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import {
   commitQuorumSize,
@@ -13,16 +13,16 @@ import {
   type PartitionRecord,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { acknowledgedPositions, type LogEntryApplier } from '../table/applier.js';
+import { acknowledgedPositions, type LogEntryApplier } from '../table/log-entry-applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { SnapshotSender } from '../primary/snapshot-sender.js';
-import { initializeLogTime } from '../state/log-time.js';
+import { initializeLogTime } from '../state/partition-clock.js';
 import { indexUnappliedEntry, updateVotersAndLearners, type LeaderState } from '../state/leader.js';
 import { maxRetainedEpochStarts, type SyncLogToLeaderCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/model/operation.js';
 import { isReplicaSuspended } from './fencing.js';
-import { notAppliedOutcome } from '../primary/admission.js';
+import { notAppliedOutcome } from '../primary/request-admission.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
 type LeadItem = ControlRequestOf<'lead'>['items'][number];
@@ -71,7 +71,12 @@ export class Leadership {
     return same && replica.log.lastSeq === item.lastSeq ? '' : 'its log changed after it was selected';
   }
 
-  private start(replica: Replica, epoch: number, voters: ReplicaIdentity[], origin: LeaderState['origin']): void {
+  private start(
+    replica: Replica,
+    epoch: number,
+    voters: ReplicaIdentity[],
+    origin: LeaderState['origin'],
+  ): void {
     replica.receiver = null;
     initializeLogTime(this.context, replica);
     this.context.stats.epochsStarted += 1;
@@ -100,7 +105,13 @@ export class Leadership {
       origin,
       progress: 0,
     };
-    updateVotersAndLearners(leader, this.context.self.id, { voters, learners: [] }, startSeq, this.context.now);
+    updateVotersAndLearners(
+      leader,
+      this.context.self.id,
+      { voters, learners: [] },
+      startSeq,
+      this.context.now,
+    );
     // Drop epochs without entries, which would otherwise accumulate during repeated failed reconfigurations.
     const written = replica.log.epochStarts.filter(({ firstSeq }) => firstSeq < startSeq);
     const epochStarts = [...written.slice(1 - maxRetainedEpochStarts), { epoch, firstSeq: startSeq }];

@@ -16,7 +16,7 @@ import {
   type WorkerId,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { isRingMember } from '../non-member-filter.js';
+import { isRingMember } from '../sender-membership-check.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { removeReplica } from './replica-removal.js';
 import type { Leadership } from './leadership.js';

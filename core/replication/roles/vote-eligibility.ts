@@ -16,7 +16,11 @@ import {
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { parseDeploymentId } from '../../protocol/model/boot-id.js';
 import { isBootInHistory, retiringStoreReasonPrefix } from '../../protocol/model/boot-history.js';
-import type { PeerBootRecord, RecoveredLocalStore, BootRecord } from '../../protocol/messages/log-command.js';
+import type {
+  PeerBootRecord,
+  RecoveredLocalStore,
+  BootRecord,
+} from '../../protocol/messages/log-writer-command.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';

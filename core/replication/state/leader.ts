@@ -3,14 +3,14 @@
  * serves as primary once the ring confirms it.
  */
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
-import { keysChangedByEntry, findKeyChange } from '../../protocol/wire/entry-changes.js';
+import { keysChangedByEntry, findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import {
   decodeEntryContent,
   readEntryKey,
   isMultiKeyEntry,
   toKeyString,
   type Entry,
-} from '../../protocol/wire/entry.js';
+} from '../../protocol/wire/log-entry.js';
 import type { Version } from '../../protocol/model/operation.js';
 import {
   commitQuorumSize,
@@ -20,7 +20,7 @@ import {
   type WorkerId,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { WriteCallback } from './effect.js';
+import type { WriteCallback } from './replica-effect.js';
 import type { QueueCache } from './unclaimed-jobs.js';
 import type { RowCache, RowCacheGeneration } from './row-cache.js';
 
@@ -334,7 +334,8 @@ export function unindexAppliedEntries(
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
     if (isMultiKeyEntry(entry)) {
-      for (const key of keysChangedByEntry(entry)) releaseChange(leader, key, entry, appliedSeq, known, settled);
+      for (const key of keysChangedByEntry(entry))
+        releaseChange(leader, key, entry, appliedSeq, known, settled);
     } else {
       releaseChange(leader, toKeyString(readEntryKey(entry)), entry, appliedSeq, known, settled);
     }
@@ -392,7 +393,10 @@ export function quorumDurableSeq(leader: LeaderState, ownDurableSeq: number): nu
 }
 
 /** Returns whether the leader and the other voters that satisfy `test` form a commit quorum. */
-export function hasQuorumMatching(leader: LeaderState, test: (progress: FollowerProgress) => boolean): boolean {
+export function hasQuorumMatching(
+  leader: LeaderState,
+  test: (progress: FollowerProgress) => boolean,
+): boolean {
   let missing = commitQuorumSize(leader.voters.length) - 1;
   if (missing === 0) return true;
   for (const progress of leader.peers.values()) {

@@ -10,10 +10,14 @@
  * the sync itself is durable, and are restored if it fails.
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/wire/entry.js';
-import type { EpochStart, LogWriterCommand, RecoveredReplica } from '../../protocol/messages/log-command.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
+import type {
+  EpochStart,
+  LogWriterCommand,
+  RecoveredReplica,
+} from '../../protocol/messages/log-writer-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { keysChangedByEntry } from '../../protocol/wire/entry-changes.js';
+import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
 
 /**
  * Maximum number of epoch boundaries (an epoch and its first log position) that a log retains and sends to

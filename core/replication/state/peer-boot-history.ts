@@ -2,7 +2,7 @@
  * A worker's record of the latest boot of each peer's local store. A worker whose disk was replaced has a new
  * local store, but the old one remains on record because the old disk may return.
  */
-import type { PeerBootRecord } from '../../protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../protocol/messages/log-writer-command.js';
 import type { LastKnownBoot } from '../../protocol/model/boot-history.js';
 import type { LocalStoreId, WorkerId } from '../../ring/ring-record.js';
 

@@ -6,8 +6,12 @@ import type { LogFields } from '../../log-event.js';
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
 import { assert } from '../../assert.js';
 import type { Limits } from '../../limits.js';
-import type { ChecksumFunction, Entry } from '../../protocol/wire/entry.js';
-import type { LogWriterCommand, LogWriterResult, PeerBootRecord } from '../../protocol/messages/log-command.js';
+import type { ChecksumFunction, Entry } from '../../protocol/wire/log-entry.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+  PeerBootRecord,
+} from '../../protocol/messages/log-writer-command.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import { isEpochInRange } from '../../ring/epoch-bounds.js';
@@ -17,7 +21,7 @@ import type { PeerFlowControl } from '../primary/peer-flow-control.js';
 import type { ReadMode } from '../primary/read-lease.js';
 import { VoteEligibility } from '../roles/vote-eligibility.js';
 import { DiskPressure } from './disk-pressure.js';
-import type { ReplicaEffect } from './effect.js';
+import type { ReplicaEffect } from './replica-effect.js';
 import { RowCache } from './row-cache.js';
 import { ReplicaStats } from './replica-stats.js';
 import { PeerBootHistory } from './peer-boot-history.js';
@@ -256,7 +260,11 @@ export class ReplicaContext {
    * Submits a replica's command to the log writer. On failure, the replica stalls until its pending commands
    * complete, and its in-memory state is then reset to the durable state.
    */
-  persist(replica: Replica, command: LogWriterCommand, after: { done: () => void; failed?: () => void }): void {
+  persist(
+    replica: Replica,
+    command: LogWriterCommand,
+    after: { done: () => void; failed?: () => void },
+  ): void {
     const { partition } = replica;
     assert(!replica.stalled, 'a stalled replica must not submit log commands', { partition });
     replica.writesInFlight += 1;

@@ -13,11 +13,11 @@
  *     +---- synced (follower, learner) <-------------------------------------------+
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/wire/entry.js';
-import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/messages/log-command.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
+import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/messages/log-writer-command.js';
 import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
 import type { ArchiveCursor } from './archive-cursors.js';
-import type { WriteCallback } from './effect.js';
+import type { WriteCallback } from './replica-effect.js';
 import type { LeaderState } from './leader.js';
 import { PartitionLog } from './partition-log.js';
 
@@ -83,7 +83,7 @@ export interface Replica {
   persistedCommitSeq: number;
   /**
    * Offset to add to the worker's uptime (`ReplicaContext.awakeMs`) to get the partition's clock (see
-   * `log-time.ts`), in milliseconds. -Infinity if it is unknown.
+   * `partition-clock.ts`), in milliseconds. -Infinity if it is unknown.
    */
   logTimeAtZero: number;
   /**

@@ -10,9 +10,9 @@ import type {
   LogArchiveReport,
   LogArchiveReportOf,
 } from '../../../core/backup/log-archive-message.js';
-import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-feed.js';
+import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-entry-feed.js';
 import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
-import type { BackupChildProcess } from '../supervisor.js';
+import type { BackupChildProcess } from '../child-process-starter.js';
 
 type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 

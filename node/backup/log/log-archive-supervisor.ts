@@ -12,10 +12,10 @@ import type {
   LogArchiveReport,
 } from '../../../core/backup/log-archive-message.js';
 import type { Logger } from '../../../platform/logger.js';
-import type { CommittedEntrySource } from '../committed-feed.js';
+import type { CommittedEntrySource } from '../committed-entry-feed.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
 import { LogArchiveSession } from './log-archive-session.js';
-import { createChildProcessStarter, type ChildProcessStarter } from '../supervisor.js';
+import { createChildProcessStarter, type ChildProcessStarter } from '../child-process-starter.js';
 
 export interface LogArchiveSupervisorOptions {
   worker: string;

@@ -8,7 +8,7 @@
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
-import { InvalidMetadataError } from '../../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
 import type {
   LogArchiveCommandOf,
   LogArchiveReport,

@@ -6,14 +6,21 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { assert } from '../../../core/assert.js';
-import { rewriteTransactionResultEpoch, rewriteExpiryRecordEpoch } from '../../../core/backup/version-rewrite.js';
+import {
+  rewriteTransactionResultEpoch,
+  rewriteExpiryRecordEpoch,
+} from '../../../core/backup/rewrite-restored-versions.js';
 import type { RestoreCommand } from '../../../core/backup/restore-message.js';
-import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
 import { TableFile } from '../../storage/table/table-file.js';
 import { rowChecksum, type StoredIdempotencyRecord, type StoredRow } from '../../../platform/row-checksum.js';
-import { type SnapshotRecord, createLogTimestampRecord, toSnapshotRecord } from '../../storage/table/snapshot-record.js';
+import {
+  type SnapshotRecord,
+  createLogTimestampRecord,
+  toSnapshotRecord,
+} from '../../storage/table/snapshot-record.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
 export interface RestoredPartition {

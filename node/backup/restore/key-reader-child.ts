@@ -1,11 +1,11 @@
 /**
- * Child process that reads keys from a backup on behalf of `key-reader.ts`. During a key restore, only this
+ * Child process that reads keys from a backup on behalf of `backup-key-reader.ts`. During a key restore, only this
  * process accesses the backup target.
  */
-import { BackupKeyBatchReader } from '../../../backup/read/key-source.js';
+import { BackupKeyBatchReader } from '../../../backup/read/backup-key-batch-reader.js';
 import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
 import { createPrivateDirectory } from '../../../platform/private-directory.js';
-import type { BackupKeyReaderResponse, BackupKeyReaderRequest } from './key-reader.js';
+import type { BackupKeyReaderResponse, BackupKeyReaderRequest } from './backup-key-reader.js';
 
 /** Returns the message handler of the `key-reader` child process. */
 export function createMessageHandler(send: (message: BackupKeyReaderResponse) => void) {

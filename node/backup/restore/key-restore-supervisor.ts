@@ -14,7 +14,7 @@ import {
 import { parseRestoreSpec } from '../../../core/backup/restore-spec.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { BackupKeyReader } from './key-reader.js';
+import { BackupKeyReader } from './backup-key-reader.js';
 import {
   KeyReaderError,
   restoreKeys,

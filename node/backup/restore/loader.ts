@@ -7,14 +7,18 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { formatRecoveryPoint } from '../../../core/backup/recovery-window.js';
 import { parseRestoreSpec, type RestoreSpec } from '../../../core/backup/restore-spec.js';
-import { partitionsMissingFromBackup, missingPartitionsWarning, type Manifest } from '../../../core/backup/manifest.js';
+import {
+  partitionsMissingFromBackup,
+  missingPartitionsWarning,
+  type Manifest,
+} from '../../../core/backup/manifest.js';
 import type { RestoreSourceBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
-import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import { randomId } from '../../../platform/random.js';
 import { BackupCatalog, BackupSelectionError } from '../../../backup/read/backup-catalog.js';
-import { CorruptBackupError } from '../../../backup/read/downloaded-files.js';
+import { CorruptBackupError } from '../../../backup/read/backup-file-downloader.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import { PointInTimeReader } from '../../../backup/read/point-in-time.js';
+import { PointInTimeReader } from '../../../backup/read/point-in-time-reader.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { describeError } from '../../storage/storage-error.js';
 import { buildLocalStore, type RestoredPartition } from './build-local-store.js';

@@ -11,12 +11,12 @@ import {
   type RestoreCommand,
   type RestoreState,
 } from '../../../core/backup/restore-message.js';
-import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import { hostsAnyReplica, type RingRecord } from '../../../core/ring/ring-record.js';
 import type { Clock, BackupRestorer } from '../../ports.js';
 import type { RestoreLoaderTask, RestoreLoaderReport } from './loader.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
-import { forkChildProcess, type BackupChildProcess } from '../supervisor.js';
+import { forkChildProcess, type BackupChildProcess } from '../child-process-starter.js';
 
 export interface RestorerOptions {
   worker: string;
@@ -76,7 +76,13 @@ export class LocalStoreRestorer implements BackupRestorer {
     const { dataDir, clusterId, limits, clock } = this.options;
     const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
     const idempotencyLimits = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
-    const loaderTask: RestoreLoaderTask = { specJson, command, dataDir, clusterId, limits: idempotencyLimits };
+    const loaderTask: RestoreLoaderTask = {
+      specJson,
+      command,
+      dataDir,
+      clusterId,
+      limits: idempotencyLimits,
+    };
     const task = JSON.stringify(loaderTask);
     if (this.task === task && (this.child !== null || clock.now() < this.retryAt)) return;
     this.child?.end();

@@ -13,8 +13,8 @@ import {
 import { epochAtLogPosition } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-feed.js';
-import type { BackupChildProcess } from '../supervisor.js';
+import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-entry-feed.js';
+import type { BackupChildProcess } from '../child-process-starter.js';
 
 /** The worker's replicas, as needed by a backup session. */
 export interface BackupReplicaSource extends CommittedEntrySource {

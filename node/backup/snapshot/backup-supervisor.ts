@@ -6,7 +6,11 @@ import type { BackupCommand, BackupReport } from '../../../core/backup/backup-me
 import type { Logger } from '../../../platform/logger.js';
 import { BackupSession, type BackupReplicaSource } from './backup-session.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { createChildProcessStarter, type BackupChildProcess, type ChildProcessStarter } from '../supervisor.js';
+import {
+  createChildProcessStarter,
+  type BackupChildProcess,
+  type ChildProcessStarter,
+} from '../child-process-starter.js';
 
 export interface BackupSupervisorOptions {
   worker: string;

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { sanitizeFailureReason, type BackupReport } from '../../../core/backup/backup-message.js';
 import type { BackupFile } from '../../../core/backup/manifest.js';
 import { backupDirectory, partitionFileName, logTailFileName } from '../../../core/backup/target-layout.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';

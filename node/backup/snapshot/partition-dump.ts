@@ -14,7 +14,11 @@ import { StorageError, toStorageError } from '../../storage/storage-error.js';
 import { parseIdempotencyBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
 import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
-import { hasValidRowChecksum, BulkRowReader, rowReadBatchBytes } from '../../../backup/format/bulk-row-reader.js';
+import {
+  hasValidRowChecksum,
+  BulkRowReader,
+  rowReadBatchBytes,
+} from '../../../backup/format/bulk-row-reader.js';
 
 /** A row of this replica does not match its checksum, so the partition must be read from another replica. */
 export class CorruptPartitionError extends Error {

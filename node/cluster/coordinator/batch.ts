@@ -1,5 +1,5 @@
 /** Runs many independent operations with bounded concurrency. Operations on the same key run in order. */
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 
 /**
  * Weight of a read against a batch's concurrency limit, where a write counts as 1. Reads weigh more because

@@ -38,14 +38,14 @@ import {
   type WriteRequest,
 } from './request.js';
 import { replyToOutcome, toReadOutcome } from './forward-message.js';
-import { ForwardedRequestHandler } from './inbound-forwards.js';
-import { RequestForwarder } from './outbound-forwards.js';
+import { ForwardedRequestHandler } from './forwarded-request-handler.js';
+import { RequestForwarder } from './request-forwarder.js';
 import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
 import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
-import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
+import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 const defaultMaxRequests = 8_192;
 const defaultMaxRequestBytes = 32 * 1024 * 1024;
@@ -209,7 +209,8 @@ export class Coordinator {
         const detail = `${route.peer} must be upgraded for this request`;
         return this.retryQueue.pause(request, 'unavailable', detail);
       }
-      if (requestValueSizeBytes(request) < largeValueThresholdBytes) this.forward(request, route.peer, record);
+      if (requestValueSizeBytes(request) < largeValueThresholdBytes)
+        this.forward(request, route.peer, record);
       else this.forwardWhenWritable(request, route.peer, record);
       return;
     }

@@ -6,7 +6,7 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 /** The routing fields of a forwarded request. */
 export interface ForwardedRequestHeader {

@@ -5,10 +5,10 @@
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { ReadOperation, WriteOperation } from '../../../core/protocol/model/operation.js';
-import type { ChecksumFunction } from '../../../core/protocol/wire/entry.js';
+import type { ChecksumFunction } from '../../../core/protocol/wire/log-entry.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { KvBackend, Watch, WatchRequest, WatchSink } from '../../ports.js';
 import { ExpirySweeper } from '../expiry/expiry-sweeper.js';
 import { HistoryService } from '../history/history-service.js';
@@ -19,7 +19,7 @@ import { PeerRpc } from './peer-rpc.js';
 import { RangeScanService } from './ranges/range-scan.js';
 import { ChangeFeedServer } from '../watch/change-feed-server.js';
 import { WatchHub } from '../watch/watch-hub.js';
-import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
+import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
 export interface GatewayOptions extends CoordinatorOptions {
   /** Runs a function once, at the end of the current event loop iteration. */

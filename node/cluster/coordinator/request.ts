@@ -7,7 +7,7 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { ReadCallback, WriteCallback } from '../../../core/replication/state/effect.js';
+import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
 /**
  * The stages of a request:

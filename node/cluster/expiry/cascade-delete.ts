@@ -5,7 +5,11 @@
  * deletes the dependents in batches and retries the request, so a new primary can resume the cascade. In a
  * partition without dependent keys, the overhead per delete is one in-memory lookup.
  */
-import type { NotAppliedOutcome, WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type {
+  NotAppliedOutcome,
+  WriteOperation,
+  WriteOutcome,
+} from '../../../core/protocol/model/operation.js';
 import type { RangeChunk, PartitionRangeRead, RangeRow } from '../../../core/protocol/messages/range-read.js';
 import {
   allDependentRecordsRange,
@@ -24,9 +28,9 @@ import {
   ownerKeysBlockingWrite,
   type OwnerKeyWithDependents,
 } from '../../../core/replication/primary/dependent-key-operations.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
-import type { WriteCallback } from '../../../core/replication/state/effect.js';
+import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
 import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 
 /**
@@ -259,7 +263,11 @@ function addsDependents(operation: WriteOperation): boolean {
  * deleted together with it. Added conditions make the transaction fail if `owner` has changed or has gained
  * dependent keys in the meantime. The caller then retries.
  */
-function addDependentDeletes(batch: Transaction, owner: OwnerKeyWithDependents, { rows, next }: RangeChunk): void {
+function addDependentDeletes(
+  batch: Transaction,
+  owner: OwnerKeyWithDependents,
+  { rows, next }: RangeChunk,
+): void {
   const { conditions, operations } = batch;
   const { key, version, dueAt } = owner;
   const [marker, ...dependents] = rows;

@@ -1,7 +1,7 @@
 /**
  * Persists the log time of partitions that contain TTLs or job claims.
  *
- * Expiry times are expressed in log time (`core/replication/state/log-time.ts`), which is stored only in log
+ * Expiry times are expressed in log time (`core/replication/state/partition-clock.ts`), which is stored only in log
  * entries. A replica that restarts, receives a snapshot or is restored from a backup resumes the clock at the
  * latest entry. Without checkpoints, that would extend every TTL by the partition's idle time.
  */

@@ -6,12 +6,16 @@
  * its scan schedule in memory, so a new primary resumes where the previous one stopped. Partitions without
  * expiry times are not scanned periodically.
  */
-import { clockTickPlaceholderKey, expiryIndexKey, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
+import {
+  clockTickPlaceholderKey,
+  expiryIndexKey,
+  parseExpiryIndexKey,
+} from '../../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
 import {

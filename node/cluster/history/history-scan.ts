@@ -2,8 +2,13 @@
  * Reads a key's version history from the local replica's log: either one specific version, or the latest
  * versions, found by scanning the log backward in chunks.
  */
-import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
-import { readEntryKey, isMultiKeyEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
+import {
+  readEntryKey,
+  isMultiKeyEntry,
+  toKeyString,
+  type Entry,
+} from '../../../core/protocol/wire/log-entry.js';
 import type {
   HistoryResponse,
   HistoryRequest,
@@ -120,7 +125,8 @@ class BackwardScan {
  */
 function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
   const text = toKeyString(key);
-  if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(readEntryKey(entry)) !== text)) return [];
+  if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(readEntryKey(entry)) !== text))
+    return [];
   const change = decodeLogEntryChanges(entry).findLast((candidate) => toKeyString(candidate.key) === text);
   if (change === undefined) return [];
   const { kind, version, created, contentType, value } = change;

@@ -3,7 +3,7 @@
  * between coordinators.
  */
 import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
-import type { PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../../core/protocol/messages/log-writer-command.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { WorkerNetworkHandlers } from '../../ports.js';

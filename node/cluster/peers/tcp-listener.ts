@@ -6,7 +6,7 @@ import { StreamServer, type StreamServerOptions } from '../../../platform/stream
 import type { HandshakeHello } from '../../../core/protocol/messages/peer-message.js';
 import type { LocalStoreId, WorkerId } from '../../../core/ring/ring-record.js';
 import type { StreamCloseInfo } from '../../../platform/stream/framed-stream.js';
-import type { TcpControllerConnections } from './tcp-controllers.js';
+import type { TcpControllerConnections } from './tcp-controller-connections.js';
 import type { TcpPeerConnections } from './tcp-peers.js';
 
 export interface TcpListenerOptions extends StreamServerOptions {

@@ -12,7 +12,7 @@ import {
   type ChangeFeedRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { PeerRpc } from '../coordinator/peer-rpc.js';
 import { oncePerIteration } from '../event-loop-budget.js';

@@ -3,7 +3,7 @@
  * partition, regardless of the number of watchers, and resumes from it after a primary change, so there are
  * no gaps.
  */
-import { parseEntry, type ChecksumFunction, type Entry } from '../../../core/protocol/wire/entry.js';
+import { parseEntry, type ChecksumFunction, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import {
   changeFeedResponseCodec,
   changeFeedRequestCodec,
@@ -14,7 +14,7 @@ import type { Version } from '../../../core/protocol/model/operation.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { routeToPrimary } from '../coordinator/route.js';
 import { pollChangesRpcName, type ChangeFeedServer } from './change-feed-server.js';

@@ -1,7 +1,7 @@
 /** A change event for watchers. Caches its serialized forms, because many watchers may receive it. */
 import { Buffer } from 'node:buffer';
-import { decodeLogEntryChanges, type LogEntryChange } from '../../../core/protocol/wire/entry-changes.js';
-import { toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import { decodeLogEntryChanges, type LogEntryChange } from '../../../core/protocol/wire/log-entry-changes.js';
+import { toKeyString, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, isInternalKey } from '../../../core/protocol/model/expiry.js';
 import { claimRecordPrefix } from '../../../core/protocol/model/queue.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
@@ -53,7 +53,8 @@ export class Change {
 
 /** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
 export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
-  const isVisible = ({ key }: LogEntryChange) => !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
+  const isVisible = ({ key }: LogEntryChange) =>
+    !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
   const changes = decodeLogEntryChanges(entry);
   if (changes.length === 1) return changes.filter(isVisible).map((change) => new Change(change, false));
   const deleted = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));

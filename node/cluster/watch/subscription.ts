@@ -5,7 +5,7 @@
  *   behind --reaches the shared position--> following --client applies backpressure--> behind
  */
 import type { Version } from '../../../core/protocol/model/operation.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { extractChanges, type Change } from './change.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';

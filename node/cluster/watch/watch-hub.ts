@@ -3,9 +3,9 @@
  * serialized once regardless of the number of recipients. Large fan-outs are spread over event loop
  * iterations so that they do not block writes.
  */
-import { toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import { toKeyString, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import { extractChanges, type Change } from './change.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
 import type { PartitionLogPositions } from './cursor.js';

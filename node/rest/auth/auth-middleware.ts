@@ -2,7 +2,7 @@
 import type { Express, Request } from 'express';
 import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/origin-guard.js';
-import type { LoopbackAuthBypass } from '../../../platform/http/loopback-bypass.js';
+import type { LoopbackAuthBypass } from '../../../platform/http/loopback-auth-bypass.js';
 import { requestIdHeader } from '../../../platform/http/response.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ApiRequest } from '../request-types.js';

@@ -7,7 +7,7 @@
  * conditional write therefore requires `read`. `write` alone is enough to learn whether the key existed.
  */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import { permissionsOfCommand } from '../../service/commands.js';
+import { permissionsOfCommand } from '../../service/operation-registry.js';
 import { permissionsOfWatch } from '../../service/watch/watch-command.js';
 import { permissionsOfRow } from '../../service/import/file-importer.js';
 import type { ApiRequest } from '../request-types.js';

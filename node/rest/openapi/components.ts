@@ -1,6 +1,6 @@
 /** Parameters, headers and error responses shared by operations in the OpenAPI specification. */
 import { errorKinds, type ErrorCode } from '../../../core/errors.js';
-import { versionPattern } from '../../service/versions.js';
+import { versionPattern } from '../../service/key-versions.js';
 import { keySchema, oneOfSchema } from './schema-builders.js';
 
 const problemContent = { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } };

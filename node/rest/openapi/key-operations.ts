@@ -1,7 +1,7 @@
 /** The OpenAPI definitions of the single-key routes, `/v1/kv` and `/v1/kv/{key}`. */
 import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
 import { maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
-import { hashTagKeyPattern } from '../../service/write-fields.js';
+import { hashTagKeyPattern } from '../../service/write-field-schemas.js';
 import {
   idempotencyKeyParameter,
   ifMatchParameter,
@@ -147,7 +147,15 @@ export const buildKeyPathItem = (parameter: object, idSuffix: string) => ({
   put: {
     operationId: `putValue${idSuffix}`,
     summary: 'Writes a value',
-    parameters: [timeToLive, owner, waitForLock, ifMatchParameter, ifNoneMatchParameter, idempotencyKeyParameter, requestIdParameter],
+    parameters: [
+      timeToLive,
+      owner,
+      waitForLock,
+      ifMatchParameter,
+      ifNoneMatchParameter,
+      idempotencyKeyParameter,
+      requestIdParameter,
+    ],
     requestBody: { required: true, description: 'The raw value.', content: rawContent },
     responses: {
       '200': writeResponse('The value was replaced.'),

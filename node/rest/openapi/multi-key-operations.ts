@@ -39,7 +39,10 @@ export const batchOperations = {
     operationId: 'batch',
     summary: 'Executes up to 1,000 independent operations',
     parameters: [
-      { ...idempotencyKeyParameter, schema: { ...idempotencyKeyParameter.schema, maxLength: batchKeyLengthMax } },
+      {
+        ...idempotencyKeyParameter,
+        schema: { ...idempotencyKeyParameter.schema, maxLength: batchKeyLengthMax },
+      },
       requestIdParameter,
     ],
     requestBody: { required: true, content: json('Batch') },

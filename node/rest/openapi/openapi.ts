@@ -107,7 +107,10 @@ export const openApiDocument = {
         operationId: 'getMetrics',
         summary: 'Returns Prometheus metrics',
         responses: {
-          '200': { description: 'The Prometheus text format.', content: { 'text/plain': { schema: stringSchema } } },
+          '200': {
+            description: 'The Prometheus text format.',
+            content: { 'text/plain': { schema: stringSchema } },
+          },
           ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal'),
         },
       },

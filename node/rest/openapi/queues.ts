@@ -1,7 +1,7 @@
 /** The OpenAPI definitions of the job queue routes, `/v1/claim` and `/v1/redrive`. */
 import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
-import { hashTagKeyPattern } from '../../service/write-fields.js';
+import { hashTagKeyPattern } from '../../service/write-field-schemas.js';
 import {
   idempotencyKeyParameter,
   errorResponses,

@@ -8,13 +8,21 @@ export const nonNegativeIntSchema = { ...int64Schema, minimum: 0 } as const;
 export const stringSchema = { type: 'string' } as const;
 export const keyVersionSchema = { type: 'string', pattern: '^[1-9][0-9]*-[1-9][0-9]*$' } as const;
 
-export const safeIntegerSchema = { ...int64Schema, minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER };
+export const safeIntegerSchema = {
+  ...int64Schema,
+  minimum: Number.MIN_SAFE_INTEGER,
+  maximum: Number.MAX_SAFE_INTEGER,
+};
 export const ttlSecondsSchema = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
 /**
  * Schema of a key prefix or a range bound. `maxLength` counts characters but the server counts bytes, so it
  * can reject a shorter non-ASCII string.
  */
-export const prefixSchema = { ...stringSchema, maxLength: keyBytesUpperBound, pattern: '^[^\\x00]*$' } as const;
+export const prefixSchema = {
+  ...stringSchema,
+  maxLength: keyBytesUpperBound,
+  pattern: '^[^\\x00]*$',
+} as const;
 export const keySchema = { ...prefixSchema, minLength: 1 } as const;
 
 /**
@@ -38,7 +46,10 @@ export function booleanSchema(description?: string) {
 }
 
 /** Adds a description to a schema, unless `description` is undefined. */
-export function describeSchema<Schema extends object>(schema: Schema, description: string | undefined): Schema {
+export function describeSchema<Schema extends object>(
+  schema: Schema,
+  description: string | undefined,
+): Schema {
   return description === undefined ? schema : { ...schema, description };
 }
 

@@ -20,7 +20,10 @@ import {
 const claimExpiresIn = { type: 'number', description: 'Seconds until the job claim expires.' };
 const attempt = { type: 'integer', minimum: 1, description: 'The number of this delivery of the job.' };
 const seconds = { type: 'number', description: 'Seconds until the key expires, unless it is renewed.' };
-const nextAfter = describeSchema(stringSchema, 'Present if more may follow. Pass it as `after` to get the next page.');
+const nextAfter = describeSchema(
+  stringSchema,
+  'Present if more may follow. Pass it as `after` to get the next page.',
+);
 const replica = { id: stringSchema, storeId: stringSchema };
 
 /** The optional properties that hold a value. A row has at most one of them. */
@@ -31,7 +34,12 @@ const valueFieldSchemas = {
 /** The optional properties that hold a value and its content type. */
 const contentSchemas = { ...valueFieldSchemas, 'contentType?': stringSchema };
 
-const transactionRow = objectSchema({ key: stringSchema, ...contentSchemas, 'version?': keyVersionSchema, 'absent?': booleanSchema() });
+const transactionRow = objectSchema({
+  key: stringSchema,
+  ...contentSchemas,
+  'version?': keyVersionSchema,
+  'absent?': booleanSchema(),
+});
 
 const batchResult = objectSchema({
   status: { type: 'integer', description: 'The HTTP status of the equivalent single-key request.' },
@@ -46,7 +54,10 @@ const batchResult = objectSchema({
 
 const listRow = objectSchema({
   'key?': stringSchema,
-  'prefix?': describeSchema(stringSchema, 'Instead of `key`: a common prefix of keys grouped by `delimiter`.'),
+  'prefix?': describeSchema(
+    stringSchema,
+    'Instead of `key`: a common prefix of keys grouped by `delimiter`.',
+  ),
   ...contentSchemas,
   'version?': keyVersionSchema,
   'expiresIn?': seconds,
@@ -67,7 +78,11 @@ const exportRow = objectSchema({
   ...contentSchemas,
   version: keyVersionSchema,
   'ttl?': { type: 'number', description: 'The remaining TTL in seconds.' },
-  'expiresAt?': { ...stringSchema, format: 'date-time', description: 'The expiry time of the key or of its owner.' },
+  'expiresAt?': {
+    ...stringSchema,
+    format: 'date-time',
+    description: 'The expiry time of the key or of its owner.',
+  },
   'notBefore?': { ...stringSchema, format: 'date-time', description: 'The end of the delay of a job.' },
   'owner?': describeSchema(stringSchema, 'The owner of a dependent key.'),
 });
@@ -80,7 +95,10 @@ const accessRule = objectSchema({
 const workerStatus = objectSchema({
   id: stringSchema,
   url: stringSchema,
-  'pid?': describeSchema(nonNegativeIntSchema, 'The process ID. Known only for this worker and its connected peers.'),
+  'pid?': describeSchema(
+    nonNegativeIntSchema,
+    'The process ID. Known only for this worker and its connected peers.',
+  ),
   state: oneOfSchema('ready', 'unreachable', 'draining'),
   zone: stringSchema,
   primaries: nonNegativeIntSchema,
@@ -105,11 +123,20 @@ const voter = objectSchema({
   id: stringSchema,
   'url?': stringSchema,
   reachable: booleanSchema(),
-  'lag?': describeSchema(nonNegativeIntSchema, 'The number of entries that the voter lacks. Omitted if unknown.'),
+  'lag?': describeSchema(
+    nonNegativeIntSchema,
+    'The number of entries that the voter lacks. Omitted if unknown.',
+  ),
 });
 
 const memberState = oneOfSchema('active', 'draining');
-const ringMember = objectSchema({ host: stringSchema, peerPort: nonNegativeIntSchema, clientPort: nonNegativeIntSchema, zone: stringSchema, state: memberState });
+const ringMember = objectSchema({
+  host: stringSchema,
+  peerPort: nonNegativeIntSchema,
+  clientPort: nonNegativeIntSchema,
+  zone: stringSchema,
+  state: memberState,
+});
 const ringPartition = objectSchema({
   epoch: nonNegativeIntSchema,
   attempt: nonNegativeIntSchema,
@@ -128,11 +155,16 @@ export const componentSchemas = {
     'expiresIn?': seconds,
   }),
   ...requestSchemas,
-  BatchResults: objectSchema({ results: arraySchema(batchResult, 'One result per operation, in request order.') }),
+  BatchResults: objectSchema({
+    results: arraySchema(batchResult, 'One result per operation, in request order.'),
+  }),
   KeyList: objectSchema({
     'keys?': arraySchema(listRow, 'The keys, in byte order.'),
     'nextAfter?': nextAfter,
-    'count?': describeSchema(nonNegativeIntSchema, 'With `count=true`: the number of keys, and the only field.'),
+    'count?': describeSchema(
+      nonNegativeIntSchema,
+      'With `count=true`: the number of keys, and the only field.',
+    ),
   }),
   History: objectSchema({
     key: stringSchema,
@@ -142,14 +174,30 @@ export const componentSchemas = {
   DeleteRangeResult: objectSchema({
     'deleted?': nonNegativeIntSchema,
     'complete?': booleanSchema('If false, repeat the request to delete the remaining keys.'),
-    'count?': describeSchema(nonNegativeIntSchema, 'With `dryRun=true`: the number of keys, and the only field.'),
+    'count?': describeSchema(
+      nonNegativeIntSchema,
+      'With `dryRun=true`: the number of keys, and the only field.',
+    ),
   }),
   IncrementResult: objectSchema({
-    ...{ key: stringSchema, 'value?': int64Schema, version: keyVersionSchema, 'partition?': nonNegativeIntSchema, 'epoch?': nonNegativeIntSchema, 'acks?': nonNegativeIntSchema },
+    ...{
+      key: stringSchema,
+      'value?': int64Schema,
+      version: keyVersionSchema,
+      'partition?': nonNegativeIntSchema,
+      'epoch?': nonNegativeIntSchema,
+      'acks?': nonNegativeIntSchema,
+    },
     ...{ 'expiresIn?': seconds, 'claimExpiresIn?': claimExpiresIn },
     'deadLettered?': booleanSchema('A release moved the job to `key`, in the dead-letter queue.'),
   }),
-  ClaimResult: objectSchema({ key: stringSchema, ...contentSchemas, version: keyVersionSchema, claimExpiresIn, 'attempt?': attempt }),
+  ClaimResult: objectSchema({
+    key: stringSchema,
+    ...contentSchemas,
+    version: keyVersionSchema,
+    claimExpiresIn,
+    'attempt?': attempt,
+  }),
   TransactionResult: objectSchema({
     'version?': describeSchema(keyVersionSchema, 'The new version of all written keys.'),
     'incrementResults?': arraySchema(int64Schema, 'The value after each increment, in order.'),
@@ -158,7 +206,14 @@ export const componentSchemas = {
     'truncated?': booleanSchema('This is a retry, and the rows were too large to be stored.'),
   }),
   Changes: objectSchema({
-    changes: arraySchema(objectSchema({ key: stringSchema, ...contentSchemas, version: keyVersionSchema, 'deleted?': booleanSchema() })),
+    changes: arraySchema(
+      objectSchema({
+        key: stringSchema,
+        ...contentSchemas,
+        version: keyVersionSchema,
+        'deleted?': booleanSchema(),
+      }),
+    ),
     cursor: describeSchema(stringSchema, 'Pass it as `since` to continue.'),
   }),
   ExportPage: objectSchema({
@@ -169,15 +224,31 @@ export const componentSchemas = {
   ImportResult: objectSchema({
     rows: describeSchema(nonNegativeIntSchema, 'Rows that were stored.'),
     'expired?': describeSchema(nonNegativeIntSchema, 'Rows that were skipped because they have expired.'),
-    'conflicts?': describeSchema(nonNegativeIntSchema, 'Rows that were skipped because their condition did not hold.'),
-    'ownerMissing?': describeSchema(nonNegativeIntSchema, 'Dependent rows that were skipped because their owner does not exist.'),
-    'ownerMissingLines?': arraySchema(nonNegativeIntSchema, 'With `missingOwner=report`: their line numbers.'),
+    'conflicts?': describeSchema(
+      nonNegativeIntSchema,
+      'Rows that were skipped because their condition did not hold.',
+    ),
+    'ownerMissing?': describeSchema(
+      nonNegativeIntSchema,
+      'Dependent rows that were skipped because their owner does not exist.',
+    ),
+    'ownerMissingLines?': arraySchema(
+      nonNegativeIntSchema,
+      'With `missingOwner=report`: their line numbers.',
+    ),
     'created?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys that were absent.'),
     'replaced?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys whose value was replaced.'),
     'unchanged?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys that already had the value.'),
-    'skipped?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys whose different value was kept.'),
+    'skipped?': describeSchema(
+      nonNegativeIntSchema,
+      'With `onConflict`: keys whose different value was kept.',
+    ),
     'sampleKeys?': objectSchema(
-      { created: arraySchema(stringSchema), replaced: arraySchema(stringSchema), skipped: arraySchema(stringSchema) },
+      {
+        created: arraySchema(stringSchema),
+        replaced: arraySchema(stringSchema),
+        skipped: arraySchema(stringSchema),
+      },
       'With `onConflict`: the first ten keys of each outcome.',
     ),
   }),
@@ -193,7 +264,10 @@ export const componentSchemas = {
         'x-extensible-enum': Object.keys(errorKinds),
       },
       retryable: booleanSchema('The same request may succeed later.'),
-      applied: describeSchema(oneOfSchema('nothing', 'unknown'), 'Whether the request may have been applied.'),
+      applied: describeSchema(
+        oneOfSchema('nothing', 'unknown'),
+        'Whether the request may have been applied.',
+      ),
       'rows?': arraySchema(transactionRow, 'For a rejected transaction, the current state of its keys.'),
     },
     'Problem details (RFC 9457). Switch on `type` or `code`, which are stable. The texts may change.',
@@ -229,7 +303,12 @@ export const componentSchemas = {
       moving: nonNegativeIntSchema,
     }),
     quarantine: objectSchema(
-      { count: nonNegativeIntSchema, bytes: nonNegativeIntSchema, retainedCount, retainedBytes: nonNegativeIntSchema },
+      {
+        count: nonNegativeIntSchema,
+        bytes: nonNegativeIntSchema,
+        retainedCount,
+        retainedBytes: nonNegativeIntSchema,
+      },
       'The quarantined local stores of the responding worker.',
     ),
     'rejectedConfiguration?': arraySchema(
@@ -256,11 +335,16 @@ export const componentSchemas = {
     voters: arraySchema(voter),
     learners: arraySchema(stringSchema),
     quorum: nonNegativeIntSchema,
-    toleratesReplicaLoss: booleanSchema('Whether the key remains writable after the loss of one more replica.'),
+    toleratesReplicaLoss: booleanSchema(
+      'Whether the key remains writable after the loss of one more replica.',
+    ),
     reportedBy: stringSchema,
   }),
   Ring: objectSchema({
-    formatVersion: describeSchema(nonNegativeIntSchema, 'The data format that workers may write. It increases after an upgrade.'),
+    formatVersion: describeSchema(
+      nonNegativeIntSchema,
+      'The data format that workers may write. It increases after an upgrade.',
+    ),
     clusterId: stringSchema,
     version: nonNegativeIntSchema,
     epochCounter: nonNegativeIntSchema,

@@ -12,7 +12,7 @@ import {
   type BatchResult,
 } from '../../service/operations/batch.js';
 import { remainingTtlSeconds, notAppliedError, storedValueToJson } from '../../service/json-fields.js';
-import { formatVersion } from '../../service/versions.js';
+import { formatVersion } from '../../service/key-versions.js';
 import type { Endpoint, RespondCallback, EndpointDependencies } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
@@ -32,7 +32,7 @@ import {
   parseKeyField,
   rowToPut,
   ttlFieldSchema,
-} from '../../service/write-fields.js';
+} from '../../service/write-field-schemas.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
 
@@ -129,12 +129,18 @@ const operation = operationUnionSchema([
   z.strictObject({ op: z.literal('get'), key: keyFieldSchema }),
   putSchema({ op: z.literal('put') }),
   deleteSchema({ op: z.literal('delete') }),
-  z.strictObject({ op: z.literal('renew'), key: keyFieldSchema, ttl: ttlFieldSchema, ifMatch: ifMatchFieldSchema }),
+  z.strictObject({
+    op: z.literal('renew'),
+    key: keyFieldSchema,
+    ttl: ttlFieldSchema,
+    ifMatch: ifMatchFieldSchema,
+  }),
 ]);
 
-export const batchSchema = boundedArraySchema(z.preprocess(renameLegacyJsonFields, operation), batchItemsMax).describe(
-  'The operations are independent. Those on one key are performed in order.',
-);
+export const batchSchema = boundedArraySchema(
+  z.preprocess(renameLegacyJsonFields, operation),
+  batchItemsMax,
+).describe('The operations are independent. Those on one key are performed in order.');
 
 /** The compiled form of `batchSchema`, which validates about three times as fast. */
 const compiledSchema = z.compile(batchSchema);

@@ -4,11 +4,11 @@ import type { HistoricalVersion } from '../../../core/protocol/messages/history-
 import type { HttpResponse } from '../../../platform/http/response.js';
 import type { HistoryCommand, VersionHistoryResult } from '../../service/operations/history.js';
 import { defineCommandEndpoint } from '../endpoint.js';
-import { formatVersion } from '../../service/versions.js';
+import { formatVersion } from '../../service/key-versions.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseRequestKey, parseQuery, type PathAndQuery } from '../key-path.js';
 import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
-import { toJsonValueFields } from '../../../platform/value-fields.js';
+import { toJsonValueFields } from '../../../platform/json-value-fields.js';
 import { malformedQueryError } from '../../service/write.js';
 import { parseBooleanParameter } from '../request-fields.js';
 import { contentTypeToJson, decodeKey } from '../../service/json-fields.js';

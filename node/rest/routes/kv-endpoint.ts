@@ -1,7 +1,7 @@
 /** `/v1/kv`: requests for one key. */
 import { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { operationForCommand } from '../../service/commands.js';
+import { operationForCommand } from '../../service/operation-registry.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { Endpoint, RespondCallback } from '../endpoint.js';

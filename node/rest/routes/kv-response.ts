@@ -8,7 +8,7 @@ import type { GetResult, ReadResult } from '../../service/operations/get.js';
 import type { PutCommand, PutResult } from '../../service/operations/put.js';
 import type { RenewCommand } from '../../service/operations/renew.js';
 import type { AppliedWrite, PreconditionFailed } from '../../service/store-operations.js';
-import { formatVersion } from '../../service/versions.js';
+import { formatVersion } from '../../service/key-versions.js';
 import { decodeKey } from '../../service/json-fields.js';
 
 type WriteCommand = (PutCommand | DeleteCommand | RenewCommand) & { encodedKey?: string };

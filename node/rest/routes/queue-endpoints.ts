@@ -26,7 +26,11 @@ import {
   transactionRowToJson,
 } from './transaction-response.js';
 import { keyBytesUpperBound } from '../../../core/limits.js';
-import { redriveJobsOperation, type RedriveCommand, type RedriveResult } from '../../service/operations/redrive.js';
+import {
+  redriveJobsOperation,
+  type RedriveCommand,
+  type RedriveResult,
+} from '../../service/operations/redrive.js';
 
 const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'maxRetryAfter'];
 const claimLostMessage =

@@ -39,7 +39,8 @@ function parseRange(parameters: Parameters): { range: KeyRange; prefix: Uint8Arr
   const start = parseBytes(parameters, 'start');
   const end = parseBytes(parameters, 'end');
   if (prefix !== null) {
-    if (start !== null || end !== null) throw malformedQueryError('prefix cannot be combined with start or end');
+    if (start !== null || end !== null)
+      throw malformedQueryError('prefix cannot be combined with start or end');
     return { range: rangeOfPrefix(prefix), prefix };
   }
   const range = { start: start === null || start.length === 0 ? minDataKey : start, end };
@@ -79,7 +80,8 @@ export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = parseRange(parameters);
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
   const isConfirmed = parseBooleanParameter(parameters, 'all');
-  if (isAll && !isConfirmed) throw malformedQueryError('this would delete every key; specify all=true to confirm');
+  if (isAll && !isConfirmed)
+    throw malformedQueryError('this would delete every key; specify all=true to confirm');
   if (!isAll && isConfirmed) throw malformedQueryError('all cannot be combined with a range');
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
   return { type: 'list', query: buildRangeQuery(range, maxRowsPerPage, 'count'), includeTtl: false };

@@ -1,10 +1,10 @@
 /** Formats the results and errors of range reads as JSON responses. */
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
-import { formatVersion } from '../../service/versions.js';
+import { formatVersion } from '../../service/key-versions.js';
 import { errorCodeByReason } from './kv-response.js';
 import { contentTypeToJson, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
-import { toJsonValueFields } from '../../../platform/value-fields.js';
+import { toJsonValueFields } from '../../../platform/json-value-fields.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 import { jsonResponse } from './transaction-response.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';

@@ -19,7 +19,7 @@ import {
   validateJson,
 } from '../../service/json-validation.js';
 import { renameLegacyJsonFields } from '../../service/legacy-names.js';
-import * as fields from '../../service/write-fields.js';
+import * as fields from '../../service/write-field-schemas.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
 import { notAppliedError } from '../../service/json-fields.js';
@@ -50,7 +50,12 @@ function parseTransactionHead(head: RequestHead, { query }: PathAndQuery): Trans
 
 const onlyTrue = z.literal(true, 'must be true').optional();
 const condition = strictObjectSchema(
-  { key: fields.keyFieldSchema, version: fields.versionFieldSchema.optional(), absent: onlyTrue, exists: onlyTrue },
+  {
+    key: fields.keyFieldSchema,
+    version: fields.versionFieldSchema.optional(),
+    absent: onlyTrue,
+    exists: onlyTrue,
+  },
   { exactlyOne: ['version', 'absent', 'exists'] },
 ).describe('Has exactly one of `version`, `absent` and `exists`.');
 

@@ -8,8 +8,13 @@ import type { IncrementCommand, IncrementResult } from '../../service/operations
 import type { ReleaseCommand, ReleaseResult } from '../../service/operations/release.js';
 import type { TransactionResult } from '../../service/operations/transaction.js';
 import type { RejectedTransaction, TransactionFailure } from '../../service/store-operations.js';
-import { formatVersion } from '../../service/versions.js';
-import { preconditionFailureMessages, appliedWriteResponse, errorCodeByReason, etagHeaders } from './kv-response.js';
+import { formatVersion } from '../../service/key-versions.js';
+import {
+  preconditionFailureMessages,
+  appliedWriteResponse,
+  errorCodeByReason,
+  etagHeaders,
+} from './kv-response.js';
 import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
 
 const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {

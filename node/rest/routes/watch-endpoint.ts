@@ -11,7 +11,7 @@ import { formatLongPollResponse, WatchStream } from './watch-stream.js';
 import { LongPollWatch } from '../../service/watch/long-poll-watch.js';
 import { Buffer } from 'node:buffer';
 import { keyBytesUpperBound } from '../../../core/limits.js';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { parseWaitMs } from '../request-fields.js';
 
 const tickMs = 1_000;

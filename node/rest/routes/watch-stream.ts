@@ -14,7 +14,7 @@ import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream
 import { isNextInSameTransaction, type Change } from '../../cluster/watch/change.js';
 import { rangeRowToJson } from './range-response.js';
 import type { RespondCallback } from '../endpoint.js';
-import { formatVersion } from '../../service/versions.js';
+import { formatVersion } from '../../service/key-versions.js';
 import type { PollResult } from '../../service/watch/long-poll-watch.js';
 import { jsonResponse } from './transaction-response.js';
 import { decodeKey, storedValueToJson } from '../../service/json-fields.js';

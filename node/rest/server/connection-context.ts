@@ -1,7 +1,7 @@
 /** Shared state and callbacks that the HTTP server provides to its connections. */
 import type { Socket } from 'node:net';
 import type { OriginGuard } from '../../../platform/http/origin-guard.js';
-import type { LoopbackAuthBypass } from '../../../platform/http/loopback-bypass.js';
+import type { LoopbackAuthBypass } from '../../../platform/http/loopback-auth-bypass.js';
 import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
 import type { KvService } from '../../service/kv-service.js';
 import type { DataRouteTable } from '../data-routes.js';

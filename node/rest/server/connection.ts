@@ -28,7 +28,12 @@ import { BodyReader } from './body.js';
 import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { CurrentRequest } from './current-request.js';
-import { headTooLargeError, isMalformedRequestPrefix, notHttpError, parseRequestHead } from './parse-head.js';
+import {
+  headTooLargeError,
+  isMalformedRequestPrefix,
+  notHttpError,
+  parseRequestHead,
+} from './parse-request-head.js';
 import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
 import { notAppliedError } from '../../service/json-fields.js';

@@ -6,7 +6,7 @@ import { hasHashTag } from '../../../core/ring/hash.js';
 import { quoteFieldName, validateJson } from '../json-validation.js';
 import { renameLegacyJsonFields } from '../legacy-names.js';
 import { malformedBodyError } from '../json-fields.js';
-import { deleteSchema, putSchema, rowToDelete, rowToPut } from '../write-fields.js';
+import { deleteSchema, putSchema, rowToDelete, rowToPut } from '../write-field-schemas.js';
 import { checkKeyLengthForTtl, checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
 
 export interface ImportRow {
@@ -55,7 +55,8 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   const { expiresAt: expiresAtMs } = row;
   if (expiresAtMs === undefined) return { ...permanent, write: put };
   const { expiry } = put;
-  if (expiry?.type === 'keep') throw malformedBodyError(where, 'expiresAt and "ttl":"keep" cannot be combined');
+  if (expiry?.type === 'keep')
+    throw malformedBodyError(where, 'expiresAt and "ttl":"keep" cannot be combined');
   // A dependent key has its owner's `expiresAt`. If a row also has `ttl`, the earlier expiry applies.
   if (expiry !== null && (expiry.type !== 'ttl' || wallMs + expiry.ttlMs < expiresAtMs))
     return { ...permanent, write: put, expiresAtMs };

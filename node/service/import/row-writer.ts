@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
 import { recordNoOpWrite } from '../no-op-write.js';
@@ -24,7 +24,7 @@ import {
   type ExpiryRecord,
 } from '../../../core/protocol/model/expiry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import { matchesVersionList } from '../versions.js';
+import { matchesVersionList } from '../key-versions.js';
 import { decodeKey } from '../json-fields.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext, TypeTaggedValue } from '../operation.js';
 import { recordNoOpWrite } from '../no-op-write.js';
@@ -8,7 +8,7 @@ import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { getKeyOperation, type GetCommand, type GetResult } from './get.js';
 import { putKeyOperation, type PutCommand, type PutResult } from './put.js';
 import { renewTtlOperation, type RenewCommand } from './renew.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 export const batchItemsMax = 1_000;
 /** Maximum size in bytes of a batch's request body, and also of all the values in its response. */
@@ -33,7 +33,12 @@ export interface BatchResult {
   results: BatchItemResult[];
 }
 
-const itemOperations = { get: getKeyOperation, put: putKeyOperation, delete: deleteKeyOperation, renew: renewTtlOperation };
+const itemOperations = {
+  get: getKeyOperation,
+  put: putKeyOperation,
+  delete: deleteKeyOperation,
+  renew: renewTtlOperation,
+};
 
 function operationFor(item: BatchItem): Operation<BatchItem, BatchItemResult & TypeTaggedValue> {
   return itemOperations[item.type];
@@ -94,7 +99,8 @@ function itemRunner(items: readonly BatchItem[], caller: Caller, context: Operat
     const run = (next: typeof done) => context.run(operationFor(item), item, caller, next);
     if (item.type === 'get' || item.idempotencyKey === '') return run(done);
     const name = toKeyString(item.key);
-    if (failed.has(name)) return done(notAppliedOutcome('unavailable', 'an earlier write of this key failed'));
+    if (failed.has(name))
+      return done(notAppliedOutcome('unavailable', 'an earlier write of this key failed'));
     if (lastWrites.get(name) === item) return run(done);
     run((attempt) =>
       recordNoOpWrite(store, item, attempt, (result) => {

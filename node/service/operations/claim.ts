@@ -1,5 +1,5 @@
 /** Claims the first available job of a queue, and optionally waits for one. */
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';

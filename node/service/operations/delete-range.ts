@@ -6,7 +6,7 @@
  * `owner`). Owner keys are therefore deleted last, because their dependent keys would otherwise be missing
  * from the count.
  */
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import { maxRangeBoundBytes, type RangeRow } from '../../../core/protocol/messages/range-read.js';

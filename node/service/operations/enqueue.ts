@@ -49,7 +49,8 @@ export const enqueueJobOperation: Operation<EnqueueCommand, EnqueueResult> = {
   run(command, caller, context, done) {
     const transaction = { conditions: [], operations: buildEnqueueOperations(command), reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
-      if (result.type !== 'applied') return done(result.type === 'unchanged' ? incompleteResultFailure : result);
+      if (result.type !== 'applied')
+        return done(result.type === 'unchanged' ? incompleteResultFailure : result);
       const [job] = result.rows;
       done(job === undefined ? incompleteResultFailure : { ...result, job: job.key });
     });

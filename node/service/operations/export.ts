@@ -1,5 +1,5 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
@@ -14,8 +14,8 @@ import {
   type PageReader,
 } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
-import { toJsonValueFields } from '../../../platform/value-fields.js';
-import { formatVersion } from '../versions.js';
+import { toJsonValueFields } from '../../../platform/json-value-fields.js';
+import { formatVersion } from '../key-versions.js';
 import { decodeKey } from '../json-fields.js';
 
 export interface ExportCommand {

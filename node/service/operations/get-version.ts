@@ -1,7 +1,7 @@
 /** Reads the value that a key had in a specific version. */
 import type { Row, Version } from '../../../core/protocol/model/operation.js';
 import type { Operation, OperationContext } from '../operation.js';
-import { matchesVersionList } from '../versions.js';
+import { matchesVersionList } from '../key-versions.js';
 import { evaluateReadConditions, type ReadConditions, type ReadResult } from './get.js';
 
 export interface GetVersionCommand extends ReadConditions {

@@ -13,9 +13,9 @@ import {
   encodeTransactionWrite,
   buildTtlReadTransaction,
 } from '../store-operations.js';
-import { matchesVersionList, type VersionList } from '../versions.js';
+import { matchesVersionList, type VersionList } from '../key-versions.js';
 import { malformedQueryError } from '../write.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 export interface ReadConditions {
   /** The read fails unless the key has one of these versions. */
@@ -49,7 +49,8 @@ interface ReadMetadata {
 
 /** The result of a read, before its conditions are evaluated. */
 type KeyState =
-  (ReadMetadata & ({ type: 'found'; row: Row; valueBytes: number } | { type: 'missing' })) | NotAppliedOutcome;
+  | (ReadMetadata & ({ type: 'found'; row: Row; valueBytes: number } | { type: 'missing' }))
+  | NotAppliedOutcome;
 
 export type ReadResult =
   KeyState | (ReadMetadata & { type: 'notModified' | 'preconditionFailed'; current: Version | null });
@@ -89,7 +90,10 @@ function read(command: GetCommand, { store }: OperationContext, done: (result: R
 }
 
 /** Evaluates a read's `ifMatch` and `ifNoneMatch` conditions, and returns the final result. */
-export function evaluateReadConditions({ ifMatch, ifNoneMatch }: ReadConditions, state: KeyState): ReadResult {
+export function evaluateReadConditions(
+  { ifMatch, ifNoneMatch }: ReadConditions,
+  state: KeyState,
+): ReadResult {
   if (state.type === 'notApplied') return state;
   const current = state.type === 'found' ? state.row.version : null;
   const { staleMs, expiresInMs } = state;

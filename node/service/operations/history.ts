@@ -8,7 +8,7 @@ import type {
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Operation, OperationContext } from '../operation.js';
-import { formatVersion } from '../versions.js';
+import { formatVersion } from '../key-versions.js';
 
 export interface HistoryCommand {
   type: 'history';

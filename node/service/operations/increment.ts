@@ -41,7 +41,13 @@ export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where
 }
 
 /** Returns the transaction operations of an increment. */
-export function buildIncrementOperations({ key, by, min, max, ttlMs }: IncrementFields): TransactionOperation[] {
+export function buildIncrementOperations({
+  key,
+  by,
+  min,
+  max,
+  ttlMs,
+}: IncrementFields): TransactionOperation[] {
   const add: TransactionOperation = { ...transactionOpDefaults, type: 'increment', key, by, min, max };
   return ttlMs === null ? [add] : [add, { ...transactionOpDefaults, type: 'limit', key, by: ttlMs }];
 }

@@ -2,7 +2,12 @@
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
-import { nextPageAfterKey, listWithExpiry, createPageReader, type PageWithExpiry } from '../list-with-expiry.js';
+import {
+  nextPageAfterKey,
+  listWithExpiry,
+  createPageReader,
+  type PageWithExpiry,
+} from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
 import { malformedQueryError } from '../write.js';
 

@@ -8,7 +8,7 @@ import type { Caller, Operation, OperationContext, IdempotentCommand } from '../
 import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
 import { checkPut, requiresAbsentKey, malformedQueryError, permissionsOfWrite, type Put } from '../write.js';
 import { renewTtlOperation, type RenewResult } from './renew.js';
-import type { WriteCallback } from '../../../core/replication/state/effect.js';
+import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
 export interface PutCommand extends Put, IdempotentCommand {
   /** How long to wait for a lock that another client holds; null if the put does not wait. */

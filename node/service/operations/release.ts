@@ -1,5 +1,5 @@
 /** Ends the claim on a job without completing it. */
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
@@ -60,7 +60,10 @@ export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {
   validate(command, where) {
     const { minAttempt, retry } = command;
     const problem = `minAttempt requires release=backoff, and must be from 1 to ${maxAllowedJobAttempts}`;
-    if (minAttempt !== undefined && (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAllowedJobAttempts))
+    if (
+      minAttempt !== undefined &&
+      (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAllowedJobAttempts)
+    )
       throw malformedQueryError(problem, where);
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
     if (operationOf(command).type === 'defer') checkKeyLengthForTtl(command.key, where);

@@ -12,7 +12,7 @@ import {
   type PreconditionFailed,
   type StoreFailure,
 } from '../store-operations.js';
-import { matchesVersionList } from '../versions.js';
+import { matchesVersionList } from '../key-versions.js';
 import { checkKeyLengthForTtl, readWritePermissionsOf, type Condition } from '../write.js';
 
 export interface RenewCommand extends IdempotentCommand {

@@ -4,7 +4,7 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import {
   transactionDataFormat,
   transactionItemsMax,
@@ -14,7 +14,13 @@ import {
 } from '../../../core/protocol/model/transaction.js';
 import { hashTagOf } from '../../../core/ring/hash.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
-import { checkPut, checkQueueName, permissionsOfWrite, readWritePermissionsOf, type Write } from '../write.js';
+import {
+  checkPut,
+  checkQueueName,
+  permissionsOfWrite,
+  readWritePermissionsOf,
+  type Write,
+} from '../write.js';
 import { malformedBodyError, notAppliedError } from '../json-fields.js';
 import {
   transactionOpDefaults,
@@ -114,7 +120,8 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
   const [first] = keys;
-  if (first === undefined) throw malformedBodyError('the body', 'a transaction must specify at least one key');
+  if (first === undefined)
+    throw malformedBodyError('the body', 'a transaction must specify at least one key');
   const tag = hashTagOf(first);
   const sharesTag = tag !== null && keys.every((key) => hashTagOf(key) === tag);
   const problem = 'all keys need the same {tag}, such as {order-7}:state and {order-7}:cart';
@@ -122,7 +129,8 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
     throw notAppliedError('hash-tag-mismatch', problem);
   // The key of an enqueue is a queue, and each one writes a new key.
   const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
-  if (new Set(written).size < written.length) throw malformedBodyError('do', 'a key must not be written twice');
+  if (new Set(written).size < written.length)
+    throw malformedBodyError('do', 'a key must not be written twice');
 }
 
 /** Throws if the transaction has too many parts for it, or its result, to be encoded. */

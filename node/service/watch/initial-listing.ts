@@ -3,7 +3,7 @@
  * read after the watch's starting log positions, so it also tracks which of the upcoming changes it already
  * includes.
  */
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import {
   rangeBoundAfterKey,
   unreadKeyRange,
@@ -12,7 +12,7 @@ import {
 } from '../../../core/protocol/model/key-range.js';
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Change } from '../../cluster/watch/change.js';
 import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { buildRangeQuery } from '../operations/list.js';

@@ -2,7 +2,7 @@
  * A watch by long polling. It returns the first changes after a cursor, or no changes when it times out,
  * together with the cursor for the next poll.
  */
-import { thresholds } from '../../../core/thresholds.js';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Watch, WatchSink } from '../../ports.js';
 import type { Change } from '../../cluster/watch/change.js';
 import { formatCursor } from '../../cluster/watch/cursor.js';

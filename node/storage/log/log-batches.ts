@@ -2,7 +2,10 @@
  * Queue of log commands waiting for the disk, grouped in submission order into batches of one transaction
  * each.
  */
-import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+} from '../../../core/protocol/messages/log-writer-command.js';
 
 export interface LogBatch {
   commands: LogWriterCommand[];

@@ -15,7 +15,7 @@
  * identified even if an entry is corrupt.
  */
 import { assert } from '../../../core/assert.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { getUint16, getUint32, setUint16, setUint32 } from '../../../core/protocol/wire/big-endian.js';
 import { checksum, continueChecksum } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';

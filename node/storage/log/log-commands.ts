@@ -5,15 +5,15 @@
  */
 import { unreachable } from '../../../core/assert.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
   AcknowledgedPosition,
   LogWriterCommand,
   LogWriterResult,
   PeerBootRecord,
-} from '../../../core/protocol/messages/log-command.js';
+} from '../../../core/protocol/messages/log-writer-command.js';
 import { localStoreKey } from '../../../core/ring/ring-record.js';
-import type { ReplicaRow } from './log-columns.js';
+import type { ReplicaRow } from './metadata-row-codecs.js';
 import type { EntryIndex } from './entry-index.js';
 
 export interface ReplicaLogState extends ReplicaRow {

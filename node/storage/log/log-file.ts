@@ -10,25 +10,34 @@
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import { parseEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { parseEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
   LogWriterCommand,
   LogWriterResult,
   RecoveredLocalStore,
-} from '../../../core/protocol/messages/log-command.js';
+} from '../../../core/protocol/messages/log-writer-command.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogRecordReader } from './log-record-reader.js';
 import { executeLogCommand, type ReplicaLogState } from './log-commands.js';
 import { logEntriesSqlView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
-import type { RecordLocation } from './log-slots.js';
-import { encodeStoreMetadataRow, type LocalStoreMetadataRow, type ReplicaRow } from './log-columns.js';
+import type { RecordLocation } from './log-block-allocator.js';
+import {
+  encodeStoreMetadataRow,
+  type LocalStoreMetadataRow,
+  type ReplicaRow,
+} from './metadata-row-codecs.js';
 import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
 import type { CommitOutcome } from './log-messages.js';
 import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
-import { sqliteApplicationIds, migrateSchema, recreateViewIfChanged, type Migration } from '../schema-migration.js';
+import {
+  sqliteApplicationIds,
+  migrateSchema,
+  recreateViewIfChanged,
+  type Migration,
+} from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   FileLockedError,
@@ -104,7 +113,9 @@ export class LogFile {
     const found = this.tables.store();
     if (found !== null) {
       if (found.clusterId !== clusterId) {
-        throw new StoreIdentityMismatchError(`the log belongs to cluster ${found.clusterId}, not to ${clusterId}`);
+        throw new StoreIdentityMismatchError(
+          `the log belongs to cluster ${found.clusterId}, not to ${clusterId}`,
+        );
       }
       if (worker !== undefined) this.assertOwnedBy(worker);
       return found;

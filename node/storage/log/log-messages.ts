@@ -1,6 +1,6 @@
 /** Messages between `LogStore` and the log's writer and reader threads. */
 import type { LogTransactionRows } from './log-rows.js';
-import type { RecordLocation } from './log-slots.js';
+import type { RecordLocation } from './log-block-allocator.js';
 
 export interface LogThreadData {
   path: string;

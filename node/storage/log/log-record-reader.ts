@@ -2,7 +2,7 @@
  * Reads entries from log records and verifies their checksums. Used by both `LogFile` and the reader thread.
  */
 import type Database from 'better-sqlite3';
-import { parseEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { parseEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { checksum } from '../../../platform/checksum.js';
 import {
   readEntryBytes,
@@ -11,7 +11,7 @@ import {
   type BlockHeader,
   type LogEntryDescriptor,
 } from './log-block.js';
-import { missingBlockRowId, type RecordLocation } from './log-slots.js';
+import { missingBlockRowId, type RecordLocation } from './log-block-allocator.js';
 import { StorageError } from '../storage-error.js';
 
 interface LoadedRecord {

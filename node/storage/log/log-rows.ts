@@ -4,7 +4,13 @@
  * threads.
  */
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
-import type { BootRecordColumns, StoreOwnershipColumns, PeerBootColumns, ReplicaColumns, StoreMetadataColumns } from './log-columns.js';
+import type {
+  BootRecordColumns,
+  StoreOwnershipColumns,
+  PeerBootColumns,
+  ReplicaColumns,
+  StoreMetadataColumns,
+} from './metadata-row-codecs.js';
 
 /**
  * A fixed-size block of log entries, and the row number (`slot`) of the `log` table to insert it at or

@@ -4,9 +4,9 @@
  * written, or `rollBack` if the write failed.
  */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import { highestEntryFormat, type Entry } from '../../../core/protocol/wire/entry.js';
+import { highestEntryFormat, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { readRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
-import type { PeerBootRecord, BootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord, BootRecord } from '../../../core/protocol/messages/log-writer-command.js';
 import type { ReplicaLogState, LogTransaction } from './log-commands.js';
 import {
   encodeBootRecordRow,
@@ -17,7 +17,7 @@ import {
   type LocalStoreMetadataRow,
   type LocalStoreOwnerRow,
   type ReplicaRow,
-} from './log-columns.js';
+} from './metadata-row-codecs.js';
 import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
 import type { LogTables } from './log-tables.js';
 import { EntryIndex } from './entry-index.js';
@@ -27,7 +27,7 @@ import {
   readEntryDescriptors,
   type LogEntryDescriptor,
 } from './log-block.js';
-import { LogBlockAllocator, missingBlockRowId, type RecordLocation } from './log-slots.js';
+import { LogBlockAllocator, missingBlockRowId, type RecordLocation } from './log-block-allocator.js';
 import { DataLossError } from '../storage-error.js';
 
 /**

@@ -1,7 +1,7 @@
 /** SQL access to the log file's tables: prepared statements, and the transaction that writes staged rows. */
 import type Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import type { BootRecord, PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { BootRecord, PeerBootRecord } from '../../../core/protocol/messages/log-writer-command.js';
 import { maxTrackedLocalStores } from '../../../core/replication/state/peer-boot-history.js';
 import {
   decodeBootRecordRow,
@@ -18,7 +18,7 @@ import {
   type ReplicaColumns,
   type ReplicaRow,
   type StoreMetadataColumns,
-} from './log-columns.js';
+} from './metadata-row-codecs.js';
 import { isEmptyLogTransaction, type LogTransactionRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
@@ -148,7 +148,9 @@ export class LogTables {
 
   /** Returns which worker and deployment own the file. @throws DataLossError if the row is corrupt. */
   owner(): LocalStoreOwnerRow {
-    const columns = this.select<StoreOwnershipColumns>('SELECT worker, home, changes, checksum FROM owner').get();
+    const columns = this.select<StoreOwnershipColumns>(
+      'SELECT worker, home, changes, checksum FROM owner',
+    ).get();
     if (columns === undefined) return { worker: '', deploymentId: '', changes: 0 };
     return decodeStoreOwnershipRow(columns, this.database.name);
   }

@@ -14,8 +14,17 @@ import Database from 'better-sqlite3';
 import { readRingDataFormat } from '../../../core/protocol/wire/ring-codec.js';
 import { obsoleteFormatMessage, oldestDataFormat } from '../../../core/ring/data-format.js';
 import { sqliteApplicationIds } from '../schema-migration.js';
-import { StoreIdentityMismatchError, DataLossError, isCorruptionError, toDatabaseOpenError } from '../storage-error.js';
-import { decodeStoreMetadataRow, storeMetadataQuerySql, type StoreMetadataColumns } from './log-columns.js';
+import {
+  StoreIdentityMismatchError,
+  DataLossError,
+  isCorruptionError,
+  toDatabaseOpenError,
+} from '../storage-error.js';
+import {
+  decodeStoreMetadataRow,
+  storeMetadataQuerySql,
+  type StoreMetadataColumns,
+} from './metadata-row-codecs.js';
 
 /** Lowest schema version of a log file in the oldest supported data format. */
 const oldestSchema = 4;

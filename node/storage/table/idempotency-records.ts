@@ -4,8 +4,11 @@
  * at least the required time, regardless of how it batched its entries.
  */
 import type Database from 'better-sqlite3';
-import type { EntryContent } from '../../../core/protocol/wire/entry.js';
-import { idempotencyRetentionMs, type IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import type { EntryContent } from '../../../core/protocol/wire/log-entry.js';
+import {
+  idempotencyRetentionMs,
+  type IdempotencyLimits,
+} from '../../../core/replication/state/partition-clock.js';
 import { IdempotencyBlockWriter, type IdempotencyRow } from './idempotency-blocks.js';
 import type { TableReplica, StagedSnapshot } from './table-slots.js';
 

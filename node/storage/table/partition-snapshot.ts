@@ -10,7 +10,12 @@ import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { withStorageError } from '../storage-error.js';
 import { parseIdempotencyBlock } from './idempotency-blocks.js';
-import { snapshotRecordCodec, type TableRowColumns, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
+import {
+  snapshotRecordCodec,
+  type TableRowColumns,
+  createLogTimestampRecord,
+  toSnapshotRecord,
+} from './snapshot-record.js';
 
 export interface SnapshotChunk {
   rows: Uint8Array;

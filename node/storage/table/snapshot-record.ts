@@ -13,7 +13,7 @@ import {
   boolean,
   type CodecValue,
 } from '../../../core/protocol/wire/wire.js';
-import { maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
+import { maxStoredResultBytes } from '../../../core/protocol/wire/log-entry-changes.js';
 import {
   idempotencyRecordChecksum,
   rowChecksum,

@@ -8,22 +8,31 @@
  */
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
-import { decodeLogEntryChanges, readEntryTransactionResult, type LogEntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import {
+  decodeLogEntryChanges,
+  readEntryTransactionResult,
+  type LogEntryChange,
+} from '../../../core/protocol/wire/log-entry-changes.js';
 import {
   decodeEntryContent,
   highestEntryFormat,
   isMultiKeyEntry,
   type Entry,
   toKeyString,
-} from '../../../core/protocol/wire/entry.js';
+} from '../../../core/protocol/wire/log-entry.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
-import type { IdempotencyLimits } from '../../../core/replication/state/log-time.js';
+import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
 import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
-import { sqliteApplicationIds, migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
+import {
+  sqliteApplicationIds,
+  migrateSchema,
+  migrateForDataFormat,
+  type Migration,
+} from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   isDiskFullError,
@@ -252,7 +261,11 @@ export class TableFile {
    * Stores one chunk of an incoming snapshot like {@link stage}, but takes already parsed and verified
    * records.
    */
-  stageRecords(partition: number, chunkId: StagedChunkId, records: readonly SnapshotRecord[]): ChunkStagingOutcome {
+  stageRecords(
+    partition: number,
+    chunkId: StagedChunkId,
+    records: readonly SnapshotRecord[],
+  ): ChunkStagingOutcome {
     const { number, atSeq, chunk, last } = chunkId;
     const existing = this.slots.stage(partition);
     const isNext = existing?.number === number && existing.atSeq === atSeq && existing.nextChunk === chunk;

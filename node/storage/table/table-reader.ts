@@ -8,7 +8,7 @@ import type { PartitionRangeRead, TableRangeResult } from '../../../core/protoco
 import type { IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
-import { TableRangeScanner } from './table-range.js';
+import { TableRangeScanner } from './table-range-scanner.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 
 type RowColumns = [epoch: number, seq: number, contentType: string, value: Uint8Array, checksum: number];

@@ -1,6 +1,6 @@
 /** Statements that write and delete the table's rows. */
 import type Database from 'better-sqlite3';
-import type { LogEntryChange } from '../../../core/protocol/wire/entry-changes.js';
+import type { LogEntryChange } from '../../../core/protocol/wire/log-entry-changes.js';
 import { rowChecksum, type StoredRow } from '../../../platform/row-checksum.js';
 
 export class TableRows {

@@ -115,7 +115,10 @@ function registerReplicaGauges(metrics: Metrics, { worker, now }: WorkerMetricsS
     pending[0] === undefined ? 0 : (now() - pending[0].acceptedAt) / 1_000,
   );
   gaugeMax(replicationMetrics.lagEntries, (replica, leader) => slowestVoterLag(replica, leader).entries);
-  gaugeMax(replicationMetrics.lagSeconds, (replica, leader) => slowestVoterLag(replica, leader).lagMs / 1_000);
+  gaugeMax(
+    replicationMetrics.lagSeconds,
+    (replica, leader) => slowestVoterLag(replica, leader).lagMs / 1_000,
+  );
   gaugeSum(replicationMetrics.corrupt, ({ corrupt }) => (corrupt ? 1 : 0));
   const receiving = sum(({ receiver }) => ((receiver?.snapshot ?? null) === null ? 0 : 1));
   metrics.gauge(replicationMetrics.snapshotsInProgress, () => [

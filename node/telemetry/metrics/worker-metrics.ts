@@ -1,7 +1,7 @@
 /** Declarations of all worker metrics. `docs/reference/metrics.md` is generated from them. */
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
 import { batchSizeBuckets, latencyBuckets } from '../../../core/histogram.js';
-import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/declaration.js';
+import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/metric-declarations.js';
 import { processMetrics } from '../../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../../platform/stream/stream-metrics.js';
 

@@ -1,5 +1,5 @@
 /** Implements the status endpoints and health probes of a running worker. All state is read on demand. */
-import { readWorkerActivity, type WorkerActivitySource } from './activity.js';
+import { readWorkerActivity, type WorkerActivitySource } from './worker-activity-report.js';
 import type { ConfigRejectionTracker } from './rejected-configuration.js';
 import {
   buildStatusResponse,
@@ -123,7 +123,10 @@ async function fetchExplanationFromPrimary(
   if (url === null) return null;
   const query = new URLSearchParams({ key: decodeKey(key) });
   try {
-    const request = { url: `${url}/v1/explain?${query.toString()}`, headers: { [localStatusOnlyHeader]: 'true' } };
+    const request = {
+      url: `${url}/v1/explain?${query.toString()}`,
+      headers: { [localStatusOnlyHeader]: 'true' },
+    };
     const seen = (await fetchInternalJson(keys, { ...request, ...fetchLimits })) as KeyExplanation;
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {

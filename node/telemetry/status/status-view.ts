@@ -12,7 +12,7 @@ import {
 import type { QuarantineTotals } from '../../../core/protocol/model/quarantine.js';
 import { safeReplicationFactor } from '../../../core/ring/replication-factor.js';
 import { partitionOf } from '../../../core/ring/hash.js';
-import type { WorkerActivityReport } from './activity.js';
+import type { WorkerActivityReport } from './worker-activity-report.js';
 import type { ConfigurationRejection } from './rejected-configuration.js';
 import { decodeKey } from '../../service/json-fields.js';
 

@@ -24,7 +24,7 @@ import {
   type ClusterContext,
 } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
-import type { ClusterResourceProvider, ClusterWithEffectiveSpec } from '../cluster-source.js';
+import type { ClusterResourceProvider, ClusterWithEffectiveSpec } from '../cluster-resource-provider.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { parseKvorumCluster } from '../objects/cluster-spec.js';

@@ -34,7 +34,11 @@ export function serverSideApplyRequest(path: string, body: object, manager = fie
 }
 
 /** Returns a JSON merge patch request. */
-export function mergePatchRequest(path: string, body: object, query: Record<string, string> = {}): ApiRequest {
+export function mergePatchRequest(
+  path: string,
+  body: object,
+  query: Record<string, string> = {},
+): ApiRequest {
   const contentType = 'application/merge-patch+json';
   return { method: 'PATCH', path, query: { fieldManager, ...query }, body, contentType };
 }

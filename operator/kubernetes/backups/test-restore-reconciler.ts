@@ -6,7 +6,12 @@
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
 import { apiListItems, type ApiList, type Condition } from '../api/api-objects.js';
-import { describeApiFailure, hasErrorStatus, type ApiContext, type LogFunction } from '../api/api-transport.js';
+import {
+  describeApiFailure,
+  hasErrorStatus,
+  type ApiContext,
+  type LogFunction,
+} from '../api/api-transport.js';
 import { collectionPath, objectPath, type Resource } from '../api/resource-paths.js';
 import { patchStatus, getObject, saveObject } from '../object-requests.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';

@@ -4,7 +4,7 @@
  */
 import type { V1EnvVar, V1SecretVolumeSource, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import { withEncryptionRecipients, type TargetSpec } from '../../../core/backup/target-spec.js';
-import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import type { Json } from '../api/api-objects.js';
 import type { BackupLocation } from '../schemas/cluster-backup.js';
 import { backupPvcServerPort } from './object-names.js';

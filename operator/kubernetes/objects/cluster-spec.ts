@@ -152,7 +152,9 @@ function resolveBackup({ fields, isInvalid }: ParsedFields<ClusterSpecFields>, n
   const isUsable = !isInvalid('backup.target') && !isInvalid('backup.encryption');
   const { logArchiveIntervalMs, logArchiveRetentionMs } = backupSettings;
   return {
-    target: isUsable ? toBackupTargetSpec(target, clusterObjectNames(name).backups, encryption?.recipients) : null,
+    target: isUsable
+      ? toBackupTargetSpec(target, clusterObjectNames(name).backups, encryption?.recipients)
+      : null,
     /** The Secret with the credentials; '' to use the pods' cloud identity. */
     secret: credentials?.secretName ?? '',
     log: {

@@ -164,7 +164,11 @@ function container(
     readinessProbe: probe('/readyz', 1, 2, 2),
     resources: spec.resources,
     securityContext: containerSecurityContext,
-    volumeMounts: [{ name: dataVolumeName, mountPath: dataDir }, { name: 'tmp', mountPath: '/tmp' }, ...mounts],
+    volumeMounts: [
+      { name: dataVolumeName, mountPath: dataDir },
+      { name: 'tmp', mountPath: '/tmp' },
+      ...mounts,
+    ],
   };
 }
 

@@ -33,7 +33,7 @@ export function clusterObjectNames(cluster: string) {
     service: cluster,
     /** The ConfigMap with the ring configuration. */
     ring: `${cluster}-ring`,
-    /** The ConfigMap with the last complete spec; see `saved-spec.ts`. */
+    /** The ConfigMap with the last complete spec; see `last-complete-spec.ts`. */
     specRecord: `${cluster}-spec`,
     lease: `${cluster}-operator`,
     /** The Secret with the cluster key. */

@@ -20,7 +20,13 @@ import {
   type VolumeClaim,
 } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
-import { clusterObjectNames, parsePodOrdinal, workerName, maxWorkerCount, type ObjectNames } from './object-names.js';
+import {
+  clusterObjectNames,
+  parsePodOrdinal,
+  workerName,
+  maxWorkerCount,
+  type ObjectNames,
+} from './object-names.js';
 
 export interface ObservedController {
   status: ClusterStatus;

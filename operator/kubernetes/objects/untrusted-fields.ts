@@ -25,5 +25,7 @@ export function truncateNesting(value: unknown, depth = 32): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (depth === 0) return null;
   if (Array.isArray(value)) return value.map((item) => truncateNesting(item, depth - 1));
-  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, truncateNesting(item, depth - 1)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, item]) => [name, truncateNesting(item, depth - 1)]),
+  );
 }

@@ -43,7 +43,9 @@ export function planScale(observation: ObservedState, view: ObservedCluster): Sc
 function volumeCount({ claims }: ObservedState, { names }: ObservedCluster): number {
   const ordinals = claims.map((claim) => {
     const name = nameOf(claim);
-    return name.startsWith(`${dataVolumeName}-`) ? parsePodOrdinal(names, name.slice(dataVolumeName.length + 1)) : null;
+    return name.startsWith(`${dataVolumeName}-`)
+      ? parsePodOrdinal(names, name.slice(dataVolumeName.length + 1))
+      : null;
   });
   return Math.max(0, ...ordinals.map((ordinal) => (ordinal === null ? 0 : ordinal + 1)));
 }

@@ -1,6 +1,13 @@
 /** Schemas of the KvorumBackup, KvorumBackupSchedule and KvorumRestore resources. */
 import { z } from 'zod';
-import { celRules, clusterName, conditions, countFieldSchema, decryptionKeySchema, timestampFieldSchema } from './fields.js';
+import {
+  celRules,
+  clusterName,
+  conditions,
+  countFieldSchema,
+  decryptionKeySchema,
+  timestampFieldSchema,
+} from './fields.js';
 
 export const defaultBackupTimeout = '6h';
 
@@ -135,6 +142,8 @@ export const restoreStatus = z
     unchanged: countFieldSchema.describe('Keys that already had the value in the backup.'),
     skipped: countFieldSchema.describe('Keys that have a different value and were not overwritten.'),
     expired: countFieldSchema.describe('Keys that were not restored because their TTL has expired.'),
-    ownerMissing: countFieldSchema.describe('Dependent keys that were not restored because their owner does not exist.'),
+    ownerMissing: countFieldSchema.describe(
+      'Dependent keys that were not restored because their owner does not exist.',
+    ),
   })
   .partial();

@@ -6,7 +6,13 @@ import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { maxWorkerCount } from '../objects/object-names.js';
 import { clusterBackupSchema, clusterRestoreSchema } from './cluster-backup.js';
-import { celRules, conditions, countFieldSchema, objectNameSchema, observedGenerationSchema } from './fields.js';
+import {
+  celRules,
+  conditions,
+  countFieldSchema,
+  objectNameSchema,
+  observedGenerationSchema,
+} from './fields.js';
 
 export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
 
@@ -279,14 +285,20 @@ export const clusterStatus = z
     readyWorkers: z.int32().describe('Number of desired workers whose pods are ready.'),
     selector: z.string().describe('Label selector of the worker pods, for the scale subresource.'),
     image: z.string().describe('The desired worker image. Not all workers run it during an upgrade.'),
-    ringVersion: countFieldSchema.describe('Version of the ring configuration, which assigns partitions to workers.'),
+    ringVersion: countFieldSchema.describe(
+      'Version of the ring configuration, which assigns partitions to workers.',
+    ),
     partitions: z
       .object({
         total: countFieldSchema.describe('Number of partitions.'),
         fullyReplicated: countFieldSchema.describe('Partitions whose replicas are all in sync.'),
-        underReplicated: countFieldSchema.describe('Available partitions with fewer in-sync replicas than configured.'),
+        underReplicated: countFieldSchema.describe(
+          'Available partitions with fewer in-sync replicas than configured.',
+        ),
         withoutQuorum: countFieldSchema.describe('Partitions that are unavailable.'),
-        moving: countFieldSchema.describe('Partitions that are being reconfigured or are building a new replica.'),
+        moving: countFieldSchema.describe(
+          'Partitions that are being reconfigured or are building a new replica.',
+        ),
       })
       .partial()
       .describe('Number of partitions in each state.'),

@@ -14,7 +14,9 @@ export function celRules(...rules: [rule: string, message: string][]): Record<st
 export const objectNameSchema = z.string().max(253);
 export const countFieldSchema = z.int().min(0);
 
-export const observedGenerationSchema = countFieldSchema.describe('The metadata.generation that this status reflects.');
+export const observedGenerationSchema = countFieldSchema.describe(
+  'The metadata.generation that this status reflects.',
+);
 
 export const clusterName = z.string().max(40).describe('Name of the KvorumCluster in the same namespace.');
 

@@ -54,7 +54,8 @@ function remove(parent: UntrustedObject, [step, ...rest]: readonly PropertyKey[]
   const child = parent[name];
   if (child === undefined) return false;
   if (child === removed) return true;
-  const isRemovedWithin = rest.length > 0 && typeof child === 'object' && remove(child as UntrustedObject, rest);
+  const isRemovedWithin =
+    rest.length > 0 && typeof child === 'object' && remove(child as UntrustedObject, rest);
   if (!isRemovedWithin) parent[name] = removed;
   return true;
 }

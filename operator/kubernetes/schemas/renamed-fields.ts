@@ -86,7 +86,10 @@ export const renamedFields: Partial<Record<string, Rename[]>> = {
  * Returns the spec and status of an object with all previous names replaced. If both names of a field are
  * set, the current one takes precedence.
  */
-export function withCurrentFieldNames(resource: string, object: unknown): { spec: UntrustedObject; status: UntrustedObject } {
+export function withCurrentFieldNames(
+  resource: string,
+  object: unknown,
+): { spec: UntrustedObject; status: UntrustedObject } {
   const { spec, status } = asObject(object);
   const result = { spec: asObject(truncateNesting(spec)), status: asObject(truncateNesting(status)) };
   for (const { path, previous, values = {} } of renamedFields[resource] ?? []) {

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { connect, exportKeys, importKeys } from '../../../client/src/index.js';
 import type { ExportRow } from '../../../client/src/operations/export-format.js';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';

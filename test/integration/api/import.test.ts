@@ -7,7 +7,7 @@ import {
   type Fetch,
   type ImportOptions,
 } from '../../../client/src/index.js';
-import { setThresholds } from '../../../core/thresholds.js';
+import { setThresholds } from '../../../core/performance-thresholds.js';
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 

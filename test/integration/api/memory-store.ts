@@ -12,12 +12,12 @@ import type {
   WriteOperation,
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
-import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/entry.js';
+import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { parseExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import { jobClaimRecordKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
-import { encodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { evaluateTransaction } from '../../../core/replication/primary/transactions.js';
 import { QueueCache } from '../../../core/replication/state/unclaimed-jobs.js';
@@ -26,7 +26,7 @@ import type { Replica } from '../../../core/replication/state/replica.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { scanHistory } from '../../../node/cluster/history/history-scan.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
-import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
+import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { PartitionLogPositions } from '../../../node/cluster/watch/cursor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -220,7 +220,10 @@ export class MemoryStore implements KvBackend {
     this.log({ ...entry, contentType: '', value: encodeLogEntryChanges(changes, kept) });
     const fields = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...fields, result };
-    this.idempotencyRecords.set(idempotencyLookupId(request), { request, outcome: { ...outcome, result: kept } });
+    this.idempotencyRecords.set(idempotencyLookupId(request), {
+      request,
+      outcome: { ...outcome, result: kept },
+    });
     return outcome;
   }
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { createApi, type Api, type ApiOptions } from '../../../node/rest/api.js';
-import { readWorkerActivity } from '../../../node/telemetry/status/activity.js';
+import { readWorkerActivity } from '../../../node/telemetry/status/worker-activity-report.js';
 import { explainKey, buildStatusResponse } from '../../../node/telemetry/status/status-view.js';
 import { LatencyHistory } from '../../../core/status-snapshot/latency-history.js';
 import { SystemClock } from '../../../platform/time/clock.js';

@@ -8,7 +8,7 @@ import { dataRoutes } from '../../../node/rest/data-routes.js';
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import { registerGatewayMetrics } from '../../../node/rest/api-metrics.js';
 import { latencySlotIndexAt, latencySlotMs } from '../../../core/status-snapshot/latency-history.js';
-import type { WorkerActivityReport } from '../../../node/telemetry/status/activity.js';
+import type { WorkerActivityReport } from '../../../node/telemetry/status/worker-activity-report.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { RunningApi } from './running-api.js';
 

@@ -11,7 +11,7 @@ import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import { fetchInternalJson } from '../../../platform/http/internal-client.js';
-import { LoopbackAuthBypass } from '../../../platform/http/loopback-bypass.js';
+import { LoopbackAuthBypass } from '../../../platform/http/loopback-auth-bypass.js';
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateDirectory } from '../../support/certificates.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AccessVerb } from '../../../core/access/permissions.js';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';

@@ -6,7 +6,7 @@ import {
   type KeyRestoreReport,
   type KeyRestoreTask,
 } from '../../../core/backup/key-restore-message.js';
-import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-status-input.js';
 import { KeyRestoreRunner } from '../../../operator/backup/key-restore-runner.js';
 import { RestoreReconciler } from '../../../operator/kubernetes/restores/restore-reconciler.js';
 import type { RestoreStatus } from '../../../operator/kubernetes/restores/restore-objects.js';

@@ -83,7 +83,8 @@ export class SafetyChecker {
       const former = before?.partitions[partition]?.epoch ?? 0;
       if (record.epoch === former) return;
       if (record.epoch < former) this.report(`the epoch of ${partition} fell`);
-      if (!includesReplica(record.voters, record.primary)) this.report(`the primary of ${partition} is no voter`);
+      if (!includesReplica(record.voters, record.primary))
+        this.report(`the primary of ${partition} is no voter`);
       const level = record.voters.filter((voter) => {
         const worker = this.cluster.workers.get(voter.id);
         const replica = worker?.storeId === voter.storeId ? worker.replicas.get(partition) : undefined;

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
-import { StatusSnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
+import { StatusSnapshotFeed } from '../../../operator/status-page/status-snapshot-feed.js';
 import { SseClients } from '../../../operator/status-page/sse-clients.js';
 import { ActivityPoller } from '../../../operator/status-page/activity-poller.js';
 import { createStatusServer } from '../../../operator/status-server.js';

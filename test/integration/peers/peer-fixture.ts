@@ -6,7 +6,7 @@ import {
   type HandshakeHello,
   type PeerMessage,
 } from '../../../core/protocol/messages/peer-message.js';
-import { TcpControllerConnections } from '../../../node/cluster/peers/tcp-controllers.js';
+import { TcpControllerConnections } from '../../../node/cluster/peers/tcp-controller-connections.js';
 import { TcpListener } from '../../../node/cluster/peers/tcp-listener.js';
 import { TcpPeerConnections } from '../../../node/cluster/peers/tcp-peers.js';
 import { SystemClock } from '../../../platform/time/clock.js';
@@ -18,7 +18,7 @@ import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { createStreamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
-import type { PeerBootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { PeerBootRecord } from '../../../core/protocol/messages/log-writer-command.js';
 import type { RingMember } from '../../../core/ring/ring-record.js';
 import type { WorkerNetworkHandlers } from '../../../node/ports.js';
 import { testKeys } from '../../support/cluster-keys.js';

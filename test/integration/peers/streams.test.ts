@@ -178,7 +178,8 @@ describe('peer connections', () => {
 
   it('have a longer idle timeout for a controller than for a worker, because a controller is busy right after startup', async () => {
     const worker = await startWorker('m', { silentMs: 600 });
-    const greet = (hello: HandshakeHello) => dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
+    const greet = (hello: HandshakeHello) =>
+      dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
     greet(helloOf({ role: 'controller', id: 'c' }));
     await until('the controller', () => worker.inbox.controllers.length === 1);
     greet(helloOf({ id: 'a' }));

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { manifestFileName } from '../../../core/backup/target-layout.js';
-import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { listBackups } from '../../support/backup-listing.js';

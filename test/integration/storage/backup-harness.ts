@@ -8,8 +8,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { defaultLimits } from '../../../core/limits.js';
 import type { BackupReport, BackupReportOf } from '../../../core/backup/backup-message.js';
 import type { BackupFile, Manifest } from '../../../core/backup/manifest.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../../core/protocol/messages/history-message.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
+import type {
+  LogRangeReadOutcome,
+  LogRangeReadRequest,
+} from '../../../core/protocol/messages/history-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterCommand } from '../../../node/backup/snapshot/backup-ipc.js';
 import { BackupWriter } from '../../../node/backup/snapshot/backup-writer.js';

@@ -6,12 +6,12 @@ import type { AddressInfo, Server } from 'node:net';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { createBackupFileServer } from '../../../backup/targets/pvc-server.js';
+import { createBackupFileServer } from '../../../backup/targets/backup-file-server.js';
 import { loadClusterKeysFromEnv, PvcTarget } from '../../../backup/targets/pvc-target.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import { uploadAndVerifyFile, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
-import { backupCredentialsVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { backupCredentialsVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import { listenOnAddress } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
@@ -78,7 +78,9 @@ describe('a directory as the backup target', () => {
   it('fails without retrying on an error that requires an administrator', async () => {
     writeFileSync(path.join(directory, 'file'), '');
     const target = await openTarget({ folder: path.join(directory, 'file') });
-    await expect(uploadAndVerifyFile(target, 'x', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(uploadAndVerifyFile(target, 'x', Buffer.from('x'))).rejects.toMatchObject({
+      kind: 'refused',
+    });
   });
 });
 
@@ -165,7 +167,9 @@ describe('S3 as the backup target', () => {
   it('fails quickly when the credentials are rejected', async () => {
     const target = await open();
     server.accessKey = 'another';
-    await expect(uploadAndVerifyFile(target, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(uploadAndVerifyFile(target, 'a', Buffer.from('x'))).rejects.toMatchObject({
+      kind: 'refused',
+    });
     server.accessKey = 'test-key';
   });
 

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { defaultLimits } from '../../../core/limits.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { openLocalStore, type LocalStore } from '../../../node/storage/open-local-store.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';

@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url';
 import { expect } from '@jest/globals';
-import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 import { bytesOf, textOf } from './entries.js';
 import { open, read } from './temp-directory.js';
@@ -41,5 +41,6 @@ async function expectPartition(store: LocalStore, partition: number, acked: numb
   const tail = lastSeq > appliedSeq ? await read(store, partition, appliedSeq + 1) : [];
   expect(tail.map(({ seq }) => seq)).toEqual(tail.map((_, index) => appliedSeq + 1 + index));
   expect(appliedSeq + tail.length).toBe(lastSeq);
-  for (const one of tail) expect(textOf(decodeEntryContent(one).value)).toBe(writtenValue(partition, one.seq));
+  for (const one of tail)
+    expect(textOf(decodeEntryContent(one).value)).toBe(writtenValue(partition, one.seq));
 }

@@ -1,6 +1,6 @@
 /** Builds log entries and log commands for the storage tests. */
-import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/entry.js';
-import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
+import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/log-entry.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import type Database from 'better-sqlite3';
 import { checksum } from '../../../platform/checksum.js';
 import {

@@ -1,8 +1,11 @@
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
-import { encodeLogEntryChanges, maxStoredResultBytes } from '../../../core/protocol/wire/entry-changes.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
+import {
+  encodeLogEntryChanges,
+  maxStoredResultBytes,
+} from '../../../core/protocol/wire/log-entry-changes.js';
 import { messageBytesMax } from '../../../core/protocol/wire/message-fields.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { append, entry, promise, sync } from './entries.js';
 import { createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
-import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 

@@ -6,10 +6,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, expect, it } from '@jest/globals';
-import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
-import { BackupFileDownloader } from '../../../backup/read/downloaded-files.js';
+import { BackupFileDownloader } from '../../../backup/read/backup-file-downloader.js';
 import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
@@ -89,7 +89,10 @@ it('the log archive is encrypted with the same key as full backups', async () =>
   expect(files.filter((name) => name.includes('/log/')).length).toBeGreaterThan(3);
   for (const name of files)
     expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users|Ada|Grace/);
-  const reading = withBackupEncryption(source.target, loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: identity }));
+  const reading = withBackupEncryption(
+    source.target,
+    loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: identity }),
+  );
   expect(await logged.restored(0, at, reading)).toEqual({ 'users/42': '1 Ada', 'users/43': '2 Grace' });
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });

@@ -1,7 +1,7 @@
 /** Helpers that open a `LogFile` on an existing database connection and inspect its contents. */
 import { expect } from '@jest/globals';
 import type Database from 'better-sqlite3';
-import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { promise, sync } from './entries.js';
 

@@ -1,8 +1,11 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
-import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+} from '../../../core/protocol/messages/log-writer-command.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
@@ -31,89 +34,94 @@ describe('LogFile', () => {
   afterEach(() => enableAllRules());
 
   const started: LogWriterCommand[] = [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 3))];
-  const table: { name: string; before?: LogWriterCommand[]; command: LogWriterCommand; status: string; last: number }[] =
-    [
-      { name: 'appends the next entries', command: append(1, 5, entries(5, 4, 5)), status: 'done', last: 5 },
-      { name: 'rejects a gap', command: append(1, 5, entries(5, 5, 5)), status: 'refused', last: 3 },
-      {
-        name: 'rejects a gap inside',
-        command: append(1, 5, [entry(5, 4), entry(5, 6)]),
-        status: 'refused',
-        last: 3,
+  const table: {
+    name: string;
+    before?: LogWriterCommand[];
+    command: LogWriterCommand;
+    status: string;
+    last: number;
+  }[] = [
+    { name: 'appends the next entries', command: append(1, 5, entries(5, 4, 5)), status: 'done', last: 5 },
+    { name: 'rejects a gap', command: append(1, 5, entries(5, 5, 5)), status: 'refused', last: 3 },
+    {
+      name: 'rejects a gap inside',
+      command: append(1, 5, [entry(5, 4), entry(5, 6)]),
+      status: 'refused',
+      last: 3,
+    },
+    { name: 'rejects duplicates', command: append(1, 5, entries(5, 3, 4)), status: 'refused', last: 3 },
+    { name: 'rejects another epoch', command: append(1, 6, entries(6, 4, 4)), status: 'refused', last: 3 },
+    {
+      name: 'rejects an unknown partition',
+      command: append(2, 5, entries(5, 1, 1)),
+      status: 'refused',
+      last: 3,
+    },
+    {
+      name: 'rejects an append below the promise',
+      before: [promise(1, 7)],
+      command: append(1, 5, entries(5, 4, 4)),
+      status: 'refused',
+      last: 3,
+    },
+    { name: 'keeps an equal promise', command: promise(1, 5), status: 'done', last: 3 },
+    { name: 'rejects a lower promise', command: promise(1, 4), status: 'refused', last: 3 },
+    {
+      name: 'truncates in a newer epoch',
+      command: sync(1, 6, 1, entries(6, 2, 2)),
+      status: 'done',
+      last: 2,
+    },
+    { name: 'does not truncate in the synced epoch', command: sync(1, 5, 1), status: 'refused', last: 3 },
+    { name: 'rejects a sync beyond its end', command: sync(1, 6, 4), status: 'refused', last: 3 },
+    {
+      name: 'rejects a sync below the promise',
+      before: [promise(1, 9)],
+      command: sync(1, 8, 1),
+      status: 'refused',
+      last: 3,
+    },
+    {
+      name: 'rejects truncation below the start of the log',
+      before: [{ type: 'trim', partition: 1, throughSeq: 2 }],
+      command: sync(1, 6, 1),
+      status: 'refused',
+      last: 3,
+    },
+    {
+      name: 'restarts after a snapshot transfer',
+      command: {
+        type: 'sync',
+        partition: 1,
+        epoch: 6,
+        cutTo: 40,
+        epochStarts: [],
+        entries: entries(6, 41, 42),
+        snapshot: { number: 3, atSeq: 40 },
       },
-      { name: 'rejects duplicates', command: append(1, 5, entries(5, 3, 4)), status: 'refused', last: 3 },
-      { name: 'rejects another epoch', command: append(1, 6, entries(6, 4, 4)), status: 'refused', last: 3 },
-      {
-        name: 'rejects an unknown partition',
-        command: append(2, 5, entries(5, 1, 1)),
-        status: 'refused',
-        last: 3,
-      },
-      {
-        name: 'rejects an append below the promise',
-        before: [promise(1, 7)],
-        command: append(1, 5, entries(5, 4, 4)),
-        status: 'refused',
-        last: 3,
-      },
-      { name: 'keeps an equal promise', command: promise(1, 5), status: 'done', last: 3 },
-      { name: 'rejects a lower promise', command: promise(1, 4), status: 'refused', last: 3 },
-      {
-        name: 'truncates in a newer epoch',
-        command: sync(1, 6, 1, entries(6, 2, 2)),
-        status: 'done',
-        last: 2,
-      },
-      { name: 'does not truncate in the synced epoch', command: sync(1, 5, 1), status: 'refused', last: 3 },
-      { name: 'rejects a sync beyond its end', command: sync(1, 6, 4), status: 'refused', last: 3 },
-      {
-        name: 'rejects a sync below the promise',
-        before: [promise(1, 9)],
-        command: sync(1, 8, 1),
-        status: 'refused',
-        last: 3,
-      },
-      {
-        name: 'rejects truncation below the start of the log',
-        before: [{ type: 'trim', partition: 1, throughSeq: 2 }],
-        command: sync(1, 6, 1),
-        status: 'refused',
-        last: 3,
-      },
-      {
-        name: 'restarts after a snapshot transfer',
-        command: {
-          type: 'sync',
-          partition: 1,
-          epoch: 6,
-          cutTo: 40,
-          epochStarts: [],
-          entries: entries(6, 41, 42),
-          snapshot: { number: 3, atSeq: 40 },
-        },
-        status: 'done',
-        last: 42,
-      },
-      {
-        name: 'deletes at the promise',
-        command: { type: 'delete', partition: 1, recordEpoch: 5 },
-        status: 'done',
-        last: 0,
-      },
-      {
-        name: 'rejects a deletion below the promise',
-        command: { type: 'delete', partition: 1, recordEpoch: 4 },
-        status: 'refused',
-        last: 3,
-      },
-      {
-        name: 'erases a replica regardless of its promise',
-        command: { type: 'loseLog', partition: 1 },
-        status: 'done',
-        last: 0,
-      },
-      { name: 'trims', command: { type: 'trim', partition: 1, throughSeq: 99 }, status: 'done', last: 3 },
-    ];
+      status: 'done',
+      last: 42,
+    },
+    {
+      name: 'deletes at the promise',
+      command: { type: 'delete', partition: 1, recordEpoch: 5 },
+      status: 'done',
+      last: 0,
+    },
+    {
+      name: 'rejects a deletion below the promise',
+      command: { type: 'delete', partition: 1, recordEpoch: 4 },
+      status: 'refused',
+      last: 3,
+    },
+    {
+      name: 'erases a replica regardless of its promise',
+      command: { type: 'loseLog', partition: 1 },
+      status: 'done',
+      last: 0,
+    },
+    { name: 'trims', command: { type: 'trim', partition: 1, throughSeq: 99 }, status: 'done', last: 3 },
+  ];
   it.each(table)('$name', ({ before = [], command, status, last }) => {
     const database = new Database(':memory:');
     const log = open(database);

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { entry } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { statSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import { BlockBuilder, readBlockHeader } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { LogRecordReader } from '../../../node/storage/log/log-record-reader.js';

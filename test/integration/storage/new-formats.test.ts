@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type Database from 'better-sqlite3';
 import { defaultLimits } from '../../../core/limits.js';
 import { setUint32 } from '../../../core/protocol/wire/big-endian.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { latestDataFormat } from '../../../core/ring/data-format.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { checksum } from '../../../platform/checksum.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import type Database from 'better-sqlite3';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
-import { encodeStoreMetadataRow } from '../../../node/storage/log/log-columns.js';
+import { encodeStoreMetadataRow } from '../../../node/storage/log/metadata-row-codecs.js';
 import { parseIdempotencyBlock } from '../../../node/storage/table/idempotency-blocks.js';
 import { idempotencyRecordChecksum } from '../../../platform/row-checksum.js';
 import { buildRing } from '../../support/ring-builder.js';

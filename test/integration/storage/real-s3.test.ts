@@ -80,7 +80,9 @@ describeWith('versitygw')('versitygw', () => {
   it('an upload to a real S3-compatible server fails quickly with a wrong secret key', async () => {
     process.env.AWS_SECRET_ACCESS_KEY = 'another';
     const outsider = await open();
-    await expect(uploadAndVerifyFile(outsider, 'a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
+    await expect(uploadAndVerifyFile(outsider, 'a', Buffer.from('x'))).rejects.toMatchObject({
+      kind: 'refused',
+    });
     process.env.AWS_SECRET_ACCESS_KEY = secrets.secretKey;
   });
 });

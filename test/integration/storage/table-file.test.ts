@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
-import { decodeEntryContent } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { TableFile, type TableFileOptions } from '../../../node/storage/table/table-file.js';
 import { bytesOf, entries, entry, textOf } from './entries.js';
 

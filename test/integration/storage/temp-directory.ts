@@ -4,8 +4,11 @@ import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defaultLimits } from '../../../core/limits.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+} from '../../../core/protocol/messages/log-writer-command.js';
 import {
   openLocalStore,
   type OpenLocalStoreOptions,

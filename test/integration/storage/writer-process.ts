@@ -6,7 +6,7 @@
  *           whether a marker file exists
  */
 import { existsSync, writeSync } from 'node:fs';
-import type { RecoveredReplica } from '../../../core/protocol/messages/log-command.js';
+import type { RecoveredReplica } from '../../../core/protocol/messages/log-writer-command.js';
 import { append, entry, promise, sync } from './entries.js';
 import { apply, checkpoint, open, submitDone } from './temp-directory.js';
 import { alternateStrategies } from './commit-strategies.js';

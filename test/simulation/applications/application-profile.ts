@@ -1,5 +1,5 @@
 /** The applications of one seed, their faults, and the internal thresholds of the workers. */
-import { defaultThresholds, type Thresholds } from '../../../core/thresholds.js';
+import { defaultThresholds, type Thresholds } from '../../../core/performance-thresholds.js';
 import type { Mix, Processes } from '../../support/workloads/workloads.js';
 import type { Random } from '../random.js';
 

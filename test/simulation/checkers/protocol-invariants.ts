@@ -4,8 +4,8 @@
  * act on them.
  */
 import { present } from '../present.js';
-import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/entry.js';
-import type { EpochStart } from '../../../core/protocol/messages/log-command.js';
+import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/log-entry.js';
+import type { EpochStart } from '../../../core/protocol/messages/log-writer-command.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import {
   isDataLossConfirmed,

@@ -28,7 +28,8 @@ export function checkRingChange(before: RingRecord | null, after: RingRecord): F
 function checkRecord(record: PartitionRecord, ring: RingRecord): Finding {
   if (record.attempt > ring.epochCounter) return `attempt ${record.attempt} is above the counter`;
   if (record.epoch > record.attempt) return `epoch ${record.epoch} is above the attempt ${record.attempt}`;
-  if (record.epoch > 0 && !includesReplica(record.voters, record.primary)) return 'the primary is not a voter';
+  if (record.epoch > 0 && !includesReplica(record.voters, record.primary))
+    return 'the primary is not a voter';
   const stores = [...record.voters, ...record.learners].map(({ id, storeId }) => `${id}/${storeId}`);
   if (new Set(stores).size !== stores.length) return `a local store is listed twice: ${stores.join()}`;
   const voters = record.voters.map(({ id }) => id);

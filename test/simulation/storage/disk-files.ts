@@ -3,7 +3,7 @@
  * file is reused only by that file. (A real table reclaims large amounts of free space, but these disks are
  * too small for that.) Table writes go to the WAL first.
  */
-import type { LogWriterCommand } from '../../../core/protocol/messages/log-command.js';
+import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { FileContent, StorageEngine } from './storage-engine.js';
 

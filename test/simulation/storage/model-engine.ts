@@ -5,13 +5,13 @@
 import { present } from '../present.js';
 import { AssertionError } from '../../../core/assert.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
   LogWriterCommand,
   LogWriterResult,
   RecoveredReplica,
   RecoveredLocalStore,
-} from '../../../core/protocol/messages/log-command.js';
+} from '../../../core/protocol/messages/log-writer-command.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';

@@ -3,13 +3,13 @@
  * transaction is durable on completion, as with `synchronous=FULL`. The simulated disk decides the outcome of
  * a commit in flight at a crash.
  */
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
   LogWriterCommand,
   LogWriterResult,
   PeerBootRecord,
   BootRecord,
-} from '../../../core/protocol/messages/log-command.js';
+} from '../../../core/protocol/messages/log-writer-command.js';
 import { PeerBootHistory } from '../../../core/replication/state/peer-boot-history.js';
 import { maxBootHistoryEntries } from '../../../node/storage/log/log-tables.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
@@ -18,7 +18,7 @@ import {
   type ReplicaLogState,
   type LogTransaction,
 } from '../../../node/storage/log/log-commands.js';
-import type { ReplicaRow } from '../../../node/storage/log/log-columns.js';
+import type { ReplicaRow } from '../../../node/storage/log/metadata-row-codecs.js';
 import { EntryIndex } from '../../../node/storage/log/entry-index.js';
 
 interface StoredReplica {

@@ -1,7 +1,7 @@
 /** A minimal implementation of range reads on the model table, in byte order. */
 import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
-import { createKeyRangePredicate } from '../../../core/replication/primary/range-merge.js';
+import { createKeyRangePredicate } from '../../../core/replication/primary/merge-unapplied-entries.js';
 import type { ModelRow } from './model-table.js';
 
 export function readModelRange(

@@ -4,8 +4,11 @@
  * cache.
  */
 import { present } from '../present.js';
-import { decodeLogEntryChanges, readEntryTransactionResult } from '../../../core/protocol/wire/entry-changes.js';
-import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import {
+  decodeLogEntryChanges,
+  readEntryTransactionResult,
+} from '../../../core/protocol/wire/log-entry-changes.js';
+import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type { Limits } from '../../../core/limits.js';
 import {
@@ -21,7 +24,7 @@ import {
   u32,
   WireError,
 } from '../../../core/protocol/wire/wire.js';
-import { idempotencyRetentionMs } from '../../../core/replication/state/log-time.js';
+import { idempotencyRetentionMs } from '../../../core/replication/state/partition-clock.js';
 import type { IdempotencyRecord } from '../../../node/ports.js';
 import type { StagedChunk } from './storage-engine.js';
 

@@ -5,8 +5,11 @@
  * Commits run one at a time, each including all waiting commands (group commit). At a crash, the commit in
  * flight is applied either fully or not at all.
  */
-import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+} from '../../../core/protocol/messages/log-writer-command.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { ReplicationLogStore, KeyValueTable } from '../../../node/ports.js';
 import type { Coverage } from '../coverage.js';

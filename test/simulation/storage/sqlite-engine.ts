@@ -5,8 +5,11 @@
 import Database from 'better-sqlite3';
 import { assert } from '../../../core/assert.js';
 import type { Limits } from '../../../core/limits.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
-import type { LogWriterCommand, LogWriterResult } from '../../../core/protocol/messages/log-command.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+} from '../../../core/protocol/messages/log-writer-command.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import { blockBytes } from '../../../node/storage/log/log-block.js';

@@ -3,13 +3,13 @@
  * files. It has two implementations: the production code on in-memory SQLite, and a faster JavaScript model
  * that can lose part of its page cache.
  */
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
   EpochStart,
   LogWriterCommand,
   LogWriterResult,
   RecoveredLocalStore,
-} from '../../../core/protocol/messages/log-command.js';
+} from '../../../core/protocol/messages/log-writer-command.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';

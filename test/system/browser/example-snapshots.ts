@@ -137,7 +137,11 @@ export function buildSnapshot(cluster: Cluster, at = Date.now()): ClusterSnapsho
       kind: 'absence',
       ...{ worker, partitions: many, done: 0, lagEntries: 0, elapsedMs: 11_000, remainingMs: 49_000 },
     })),
-    latency: { slotMs: latencySlotMs, slotsMax: maxLatencySlots, slots: cluster.partitions === 0 ? [] : slotsUntil(at) },
+    latency: {
+      slotMs: latencySlotMs,
+      slotsMax: maxLatencySlots,
+      slots: cluster.partitions === 0 ? [] : slotsUntil(at),
+    },
     events: eventsUntil(at),
     at,
   };

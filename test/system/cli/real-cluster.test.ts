@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { bytes, claim, connect, deleteKeys, type Collection } from '@kvorum/client';
-import { encodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
 import { eventually, ProcessCluster } from '../process/cluster.js';

@@ -5,7 +5,7 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
-import { BackupKeyBatchReader } from '../../../backup/read/key-source.js';
+import { BackupKeyBatchReader } from '../../../backup/read/backup-key-batch-reader.js';
 import { createTempDirectory } from '../../integration/storage/temp-directory.js';
 import * as recorded from './recorded-archive.js';
 

@@ -21,7 +21,7 @@ import type { VerifyOptions } from '../../../backup/verify/verify-target.js';
 import type { Clock } from '../../../node/ports.js';
 import { LocalStoreRestorer } from '../../../node/backup/restore/store-restorer.js';
 import { decryptStream, ageEncrypt } from '../../../platform/age-encryption.js';
-import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';
 import { eventually } from './cluster.js';
 import * as recorded from './recorded-archive.js';

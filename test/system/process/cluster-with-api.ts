@@ -6,7 +6,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
 import { AccessReconciler } from '../../../operator/kubernetes/access/access-reconciler.js';
 import { ClientTransport } from '../../../operator/kubernetes/api/client-transport.js';
-import { ClusterResourceProvider } from '../../../operator/kubernetes/cluster-source.js';
+import { ClusterResourceProvider } from '../../../operator/kubernetes/cluster-resource-provider.js';
 import { ClusterWatches } from '../../../operator/kubernetes/cluster-watches.js';
 import { ControllerHost } from '../../../operator/kubernetes/controller-host.js';
 import { clusterIdOf, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
@@ -108,7 +108,12 @@ export class ClusterWithApi {
     const warn = () => undefined;
     const place = { transport, timers, namespace, cluster: name, warn, info: warn };
     const watches = new ClusterWatches({ ...place, changed: () => void refresh() });
-    const source = new ClusterResourceProvider({ ...place, revision: 1, watch: watches.clusters, refreshed: warn });
+    const source = new ClusterResourceProvider({
+      ...place,
+      revision: 1,
+      watch: watches.clusters,
+      refreshed: warn,
+    });
     // The reconciler does this in a complete operator.
     let refreshed = Promise.resolve();
     const refresh = () =>

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { BackupKeyReadRequest } from '../../../backup/read/key-source.js';
-import { BackupKeyReader } from '../../../node/backup/restore/key-reader.js';
+import type { BackupKeyReadRequest } from '../../../backup/read/backup-key-batch-reader.js';
+import { BackupKeyReader } from '../../../node/backup/restore/backup-key-reader.js';
 import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
 import { eventually } from './cluster.js';

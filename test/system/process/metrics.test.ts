@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { workerMetricDeclarations } from '../../../node/telemetry/metrics/worker-metrics.js';
 import { controllerMetricDeclarations } from '../../../operator/metrics/controller-metrics.js';
 import { labelCombinations } from '../../../platform/metrics/metrics.js';
-import type { MetricDeclaration } from '../../../platform/metrics/declaration.js';
+import type { MetricDeclaration } from '../../../platform/metrics/metric-declarations.js';
 import { runtimeMetricNames } from '../../../platform/metrics/process-metrics.js';
 import { eventually, ProcessCluster } from './cluster.js';
 import { itWith } from '../../support/conditional-tests.js';

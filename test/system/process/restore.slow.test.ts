@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
-import { decryptionKeyVariable } from '../../../platform/configuration/backup-identity-setting.js';
+import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { ConsistentCutWorkload, epochOf } from './consistent-cut-workload.js';
 import { testKeyPair } from '../../support/age-key-pair.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { parseEntityTagCondition, parseWritePrecondition } from '../../../node/rest/entity-tag.js';
-import { formatVersion, matchesVersionList, parseVersion } from '../../../node/service/versions.js';
+import { formatVersion, matchesVersionList, parseVersion } from '../../../node/service/key-versions.js';
 
 describe('versions', () => {
   it('round-trip', () => {

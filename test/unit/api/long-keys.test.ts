@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { parseRequestHead } from '../../../node/rest/server/parse-head.js';
+import { parseRequestHead } from '../../../node/rest/server/parse-request-head.js';
 import { splitRequestTarget } from '../../../node/rest/key-path.js';
 import { parseKeyCommand } from '../../../node/rest/routes/kv-request.js';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
-import { parseRequestHead } from '../../../node/rest/server/parse-head.js';
+import { parseRequestHead } from '../../../node/rest/server/parse-request-head.js';
 
 const lines = (...parts: string[]) => parseRequestHead(parts.join('\r\n'), 64);
 const get = 'GET /v1/kv/a HTTP/1.1';

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { archiveRetentionBytesMax } from '../../../core/replication/state/archive-cursors.js';
-import { CommittedEntryFeed } from '../../../node/backup/committed-feed.js';
+import { CommittedEntryFeed } from '../../../node/backup/committed-entry-feed.js';
 import { entry, ScriptedWorker } from '../replication/harness.js';
 
 const lastSeq = 10;

@@ -4,7 +4,7 @@ import {
   type BackupMachineOptions,
   type ConsistentCutProvider,
 } from '../../../core/backup/backup-machine.js';
-import { listBackupSourceWorkers, assignBackupSources } from '../../../core/backup/source-selection.js';
+import { listBackupSourceWorkers, assignBackupSources } from '../../../core/backup/select-source-workers.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import {

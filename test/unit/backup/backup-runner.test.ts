@@ -5,7 +5,7 @@
 import { expect, it } from '@jest/globals';
 import { backupCommandCodec, type BackupCommand } from '../../../core/backup/backup-message.js';
 import { parseRetentionCounts } from '../../../core/backup/retention.js';
-import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-status-input.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { BackupRunner } from '../../../operator/backup/backup-runner.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import type { LogArchiveCoordinator } from '../../../core/backup/log-archive.js';
+import type { LogArchiveCoordinator } from '../../../core/backup/log-archive-coordinator.js';
 import { parseTarget } from '../../../core/backup/target-spec.js';
 import {
   BaseBackupScheduler,

@@ -68,7 +68,11 @@ function chosen(target: Record<string, StateDescription>, desired: Partial<Recov
     ...(desired.at === undefined ? {} : { at: desired.at * 1_000 }),
   };
   const time = (wallMs: number) => `${wallMs / 1_000}s`;
-  const scope = selectCandidateTimelines(groupByTimeline({ backups, unreadable, restorePoints }), request, time);
+  const scope = selectCandidateTimelines(
+    groupByTimeline({ backups, unreadable, restorePoints }),
+    request,
+    time,
+  );
   if ('refused' in scope) return scope.refused;
   const point = selectRecoveryPoint(
     scope,

@@ -1,8 +1,11 @@
 /** Tests how `CommittedEntryFeed` sends committed entries to an archiver process under continuous writes. */
 import { expect, it } from '@jest/globals';
-import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../../core/protocol/messages/history-message.js';
+import type {
+  LogRangeReadOutcome,
+  LogRangeReadRequest,
+} from '../../../core/protocol/messages/history-message.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
-import { CommittedEntryFeed } from '../../../node/backup/committed-feed.js';
+import { CommittedEntryFeed } from '../../../node/backup/committed-entry-feed.js';
 import { unpackEntryGroups } from '../../../node/storage/entry-batch.js';
 import { entry } from '../../integration/storage/entries.js';
 

@@ -37,7 +37,13 @@ class PlannerFixture {
     this.restorePoints.tick(0);
   }
 
-  answer(from: string, step: 'held' | 'confirmed', positions: ConsistentCutPosition[], rejected = '', now = 1): void {
+  answer(
+    from: string,
+    step: 'held' | 'confirmed',
+    positions: ConsistentCutPosition[],
+    rejected = '',
+    now = 1,
+  ): void {
     const requestId = this.sent.at(-1)?.requestId ?? 0;
     this.restorePoints.handleReport(from, { requestId, step, refused: rejected, positions }, now);
   }

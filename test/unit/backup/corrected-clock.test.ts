@@ -42,7 +42,10 @@ it('a Kubernetes backup schedule continues after a clock correction, without dup
   const schedule = { cron: times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;
   const due = (lastScheduleTime: number, wallMs: number) =>
-    earliestDueBackupTime({ ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule, wallMs);
+    earliestDueBackupTime(
+      { ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule,
+      wallMs,
+    );
   expect(due(dueAt + yearMs, dueAt)).toBe(dueAt);
   expect(due(dueAt, dueAt - 1_000)).toBeNull();
   expect(due(dueAt, dueAt + 1_000)).toBeNull();

@@ -5,7 +5,7 @@
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { AddressedBackupCommand } from '../../../core/backup/backup-machine.js';
 import { parseManifest, type BackupFile, type Manifest } from '../../../core/backup/manifest.js';
-import type { BackupSourceSelectionInput } from '../../../core/backup/source-selection.js';
+import type { BackupSourceSelectionInput } from '../../../core/backup/select-source-workers.js';
 import { recordWorkerContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
 import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
@@ -25,7 +25,10 @@ export function buildRingAcross(workers: readonly WorkerId[], partitionCount: nu
 }
 
 /** Builds the controller's state for `record`, with all workers connected and all replicas in sync. */
-export function buildSelectionInput(record: RingRecord, workers: readonly WorkerId[]): BackupSourceSelectionInput {
+export function buildSelectionInput(
+  record: RingRecord,
+  workers: readonly WorkerId[],
+): BackupSourceSelectionInput {
   const directory = new WorkerDirectory();
   for (const id of workers) {
     const worker = directory.ensure(id, 0);

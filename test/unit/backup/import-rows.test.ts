@@ -1,6 +1,6 @@
 /** Tests how the keys of a backup are converted to import rows for a restore into a running cluster. */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import {
   expiryRecordKey,
   formatExpiryRecord,

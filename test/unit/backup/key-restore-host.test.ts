@@ -4,7 +4,7 @@ import type { KeyRestoreReport, KeyRestoreTask } from '../../../core/backup/key-
 import { defaultLimits } from '../../../core/limits.js';
 import { KeyRestoreSupervisor } from '../../../node/backup/restore/key-restore-supervisor.js';
 import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
-import type { BackupKeyReadRequest } from '../../../backup/read/key-source.js';
+import type { BackupKeyReadRequest } from '../../../backup/read/backup-key-batch-reader.js';
 import { MemoryStore } from '../../integration/api/memory-store.js';
 
 const order: KeyRestoreTask = {

@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-machine.js';
 import type { LogArchiveCommand } from '../../../core/backup/log-archive-message.js';
-import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-status-input.js';
 import { LogArchiveRunner, type LogArchiveSpec } from '../../../operator/backup/log-archive-runner.js';
 import type { BackupListing } from '../../../operator/backup/backup-runner.js';
 import {
@@ -41,7 +41,13 @@ class Scenario {
       worker.runId += '.rpo';
       for (const replica of worker.replicas.values()) replica.lastSeq = 1e9;
     }
-    const seen = { ...input, view: {}, life: 'life', branch: 0, halted: '' } as unknown as ControllerStatusInput;
+    const seen = {
+      ...input,
+      view: {},
+      life: 'life',
+      branch: 0,
+      halted: '',
+    } as unknown as ControllerStatusInput;
     const running = () => this.running;
     const backups = {
       get current() {

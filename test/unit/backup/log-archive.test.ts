@@ -1,6 +1,9 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ConsistentCutProvider } from '../../../core/backup/backup-machine.js';
-import { LogArchiveCoordinator, type LogArchiveOptions } from '../../../core/backup/log-archive.js';
+import {
+  LogArchiveCoordinator,
+  type LogArchiveOptions,
+} from '../../../core/backup/log-archive-coordinator.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
 import { ArchivedLogs, FakeLogArchiveWorker } from './fake-log-archive-workers.js';
@@ -43,7 +46,13 @@ class Scenario {
       tick: () => this.logs.takeCut(this.now),
     };
     const place = { run: `run-${this.run}`, target: '{}', directory: 'c/life', release: '0' };
-    this.archive = new LogArchiveCoordinator({ ...place, branch: 0, everyMs: 1_000, cut: restorePoint, ...change });
+    this.archive = new LogArchiveCoordinator({
+      ...place,
+      branch: 0,
+      everyMs: 1_000,
+      cut: restorePoint,
+      ...change,
+    });
     return this.archive;
   }
 

@@ -8,7 +8,7 @@ import {
   type RestorePoint,
 } from '../../../core/backup/restore-point.js';
 import { encodeManifest, parseManifest, type Manifest } from '../../../core/backup/manifest.js';
-import { encodeMetadata, InvalidMetadataError } from '../../../core/backup/metadata.js';
+import { encodeMetadata, InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
 import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import { sha256Hex, TargetError, type BackupTarget } from '../../../backup/targets/target.js';

@@ -78,7 +78,8 @@ describe('the window for point-in-time recovery', () => {
 
   it('uses the earlier range of archived log entries when two ranges overlap', () => {
     const overlapping = [range(5, 35, 40), range(5, 10, 15, 20)];
-    const at = (wallMs: number) => findRecoveryPointAtTime([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
+    const at = (wallMs: number) =>
+      findRecoveryPointAtTime([backup(12)], overlapping, wallMs)?.restorePoint?.wallMs;
     expect([17, 20, 30, 35].map(at)).toEqual([15, 20, 20, 35]);
   });
 

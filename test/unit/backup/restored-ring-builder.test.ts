@@ -1,6 +1,9 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { RestoreRequest, RestoreState } from '../../../core/backup/restore-message.js';
-import { RestoredRingBuilder, type RingRestoreStep } from '../../../core/control/ring/restored-ring-builder.js';
+import {
+  RestoredRingBuilder,
+  type RingRestoreStep,
+} from '../../../core/control/ring/restored-ring-builder.js';
 import { wallClockToEpoch } from '../../../core/ring/epoch-bounds.js';
 import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';

@@ -9,7 +9,7 @@ import {
   timelineDirectory,
 } from '../../../core/backup/target-layout.js';
 import { parseManifest } from '../../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../../core/backup/metadata.js';
+import { InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
 import { describeTarget, parseTarget, validateTargetSpec } from '../../../core/backup/target-spec.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 

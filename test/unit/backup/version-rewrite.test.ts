@@ -1,5 +1,8 @@
 import { describe, expect, it } from '@jest/globals';
-import { rewriteTransactionResultEpoch, rewriteExpiryRecordEpoch } from '../../../core/backup/version-rewrite.js';
+import {
+  rewriteTransactionResultEpoch,
+  rewriteExpiryRecordEpoch,
+} from '../../../core/backup/rewrite-restored-versions.js';
 import {
   expiryRecordKey,
   expiryIndexKey,
@@ -27,7 +30,8 @@ describe('rewriting versions to a new epoch during a restore', () => {
       version: { epoch: 80 },
     });
     expect(
-      parseExpiryRecord(rewriteExpiryRecordEpoch(jobClaimRecordKey(key), formatExpiryRecord(deadline), 80)).version.epoch,
+      parseExpiryRecord(rewriteExpiryRecordEpoch(jobClaimRecordKey(key), formatExpiryRecord(deadline), 80))
+        .version.epoch,
     ).toBe(80);
   });
 
@@ -40,7 +44,9 @@ describe('rewriting versions to a new epoch during a restore', () => {
   it('updates the versions in stored transaction results', () => {
     const row = { key, version: { epoch: 3, seq: 9 }, contentType: '', value: key };
     const result = { outcome: 'done' as const, numbers: [4], rows: [row, { ...row, version: null }] };
-    const renewed = decodeTransactionResult(rewriteTransactionResultEpoch(encodeTransactionResult(result), 80));
+    const renewed = decodeTransactionResult(
+      rewriteTransactionResultEpoch(encodeTransactionResult(result), 80),
+    );
     expect(renewed.rows.map(({ version }) => version)).toEqual([{ epoch: 80, seq: 9 }, null]);
     expect(renewed.numbers).toEqual([4]);
     const unreadable = Uint8Array.of(1, 2, 3);

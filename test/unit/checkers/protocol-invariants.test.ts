@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
 import { keyBytes } from '../../simulation/client.js';

@@ -2,7 +2,7 @@
  * The local store of a fake worker: its boots, its vote eligibility, and the controller's commands for it.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
-import type { BootRecord } from '../../../core/protocol/messages/log-command.js';
+import type { BootRecord } from '../../../core/protocol/messages/log-writer-command.js';
 
 export class FakeStore {
   private readonly runs: BootRecord[] = [];

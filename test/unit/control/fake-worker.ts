@@ -298,7 +298,10 @@ export class FakeWorker {
   private syncPeer(partition: number, lead: Lead, voter: ReplicaIdentity): void {
     const peer = this.cluster.workers.get(voter.id);
     if (peer === undefined || peer === this || !this.cluster.joined(this.id, peer.id)) return;
-    if (peer.storeId !== voter.storeId || lead.synced.some((identity) => isSameReplicaIdentity(identity, voter)))
+    if (
+      peer.storeId !== voter.storeId ||
+      lead.synced.some((identity) => isSameReplicaIdentity(identity, voter))
+    )
       return;
     const theirs = peer.replica(partition);
     if (theirs.promisedEpoch > lead.epoch) return;

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { planFailovers } from '../../../core/control/planning/plan-failover.js';
 import { planHandovers } from '../../../core/control/planning/plan-handover.js';
-import { planReplacements } from '../../../core/control/planning/plan-replacement.js';
+import { planReplacements } from '../../../core/control/planning/plan-voter-replacement.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { OutOfSyncPartitionTracker } from '../../../core/control/status/settling-partitions.js';
+import { OutOfSyncPartitionTracker } from '../../../core/control/status/out-of-sync-partitions.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';
 

@@ -68,7 +68,12 @@ export class ScriptedReplicas implements LocalReplicas {
     this.reads.push({ partition, epoch, operation, done });
   }
 
-  readRange(partition: number, epoch: number, read: PartitionRangeRead, done: (outcome: RangeReadOutcome) => void): void {
+  readRange(
+    partition: number,
+    epoch: number,
+    read: PartitionRangeRead,
+    done: (outcome: RangeReadOutcome) => void,
+  ): void {
     this.rangeReads.push({ partition, epoch, read, done });
   }
 

@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import type { RangeResponse, RangeReadOutcome } from '../../../core/protocol/messages/range-read.js';
-import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-page.js';
+import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 

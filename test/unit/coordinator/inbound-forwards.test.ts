@@ -4,7 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { toForwardWriteMessage } from '../../../node/cluster/coordinator/forward-message.js';
-import { ForwardedRequestHandler } from '../../../node/cluster/coordinator/inbound-forwards.js';
+import { ForwardedRequestHandler } from '../../../node/cluster/coordinator/forwarded-request-handler.js';
 import { LargeWriteLimiter } from '../../../node/cluster/coordinator/large-write-limiter.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { put, ScriptedReplicas } from './coordinator-harness.js';

@@ -47,7 +47,13 @@ it('a retried put with a TTL is deduplicated even if a worker of release 0.2.0 f
     { ...transactionOpDefaults, type: 'expire', key, by: 5_000 } as const,
   ];
   const encoded = encodeTransaction({ conditions: [], operations, reads: [key] });
-  const fields = { key, value: encoded, contentType: '', precondition: noWriteCondition, idempotencyKey: 'id' };
+  const fields = {
+    key,
+    value: encoded,
+    contentType: '',
+    precondition: noWriteCondition,
+    idempotencyKey: 'id',
+  };
   const { received } = forward(putWithTtl(noWriteCondition), true);
   expect(received.map(idempotencyRecordIdOf)).toEqual([
     idempotencyRecordIdOf({ type: 'transaction', ...fields }),

@@ -1,7 +1,7 @@
 /** Tests version history reads: which voters are queried, and how the log is scanned. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type {
   HistoryQuery,

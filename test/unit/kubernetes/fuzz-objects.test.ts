@@ -17,7 +17,7 @@ import {
   emptyLastCompleteSpec,
   parseLastCompleteSpec,
   updateLastCompleteSpec,
-} from '../../../operator/kubernetes/objects/saved-spec.js';
+} from '../../../operator/kubernetes/objects/last-complete-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, isSameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import {

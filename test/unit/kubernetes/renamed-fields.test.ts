@@ -8,7 +8,7 @@ import {
   effectiveSpec,
   emptyLastCompleteSpec,
   updateLastCompleteSpec,
-} from '../../../operator/kubernetes/objects/saved-spec.js';
+} from '../../../operator/kubernetes/objects/last-complete-spec.js';
 import { parseRestore, parseRestoreProgress } from '../../../operator/kubernetes/restores/restore-objects.js';
 import {
   withCurrentFieldNames,

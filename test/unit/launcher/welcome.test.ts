@@ -1,6 +1,10 @@
 /** Checks that the launcher's startup message claims no more fault tolerance than the cluster has. */
 import { describe, expect, it } from '@jest/globals';
-import { formatFullyReplicatedNotice, formatWelcomeMessage, type WelcomeMessageInput } from '../../../cli/local/welcome.js';
+import {
+  formatFullyReplicatedNotice,
+  formatWelcomeMessage,
+  type WelcomeMessageInput,
+} from '../../../cli/local/welcome-message.js';
 
 function processes(workers: number): WelcomeMessageInput[] {
   const url = 'http://h:1';

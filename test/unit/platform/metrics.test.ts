@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals';
 import { BucketHistogram } from '../../../core/histogram.js';
 import { workerMetricDeclarations } from '../../../node/telemetry/metrics/worker-metrics.js';
 import { controllerMetricDeclarations } from '../../../operator/metrics/controller-metrics.js';
-import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/declaration.js';
+import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/metric-declarations.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 
 describe('BucketHistogram', () => {

@@ -21,7 +21,9 @@ describe('the boot ID of a worker', () => {
   });
 
   it('advertises the latest data format', () => {
-    expect(hasCapability(formatBootId('3f9c', '', localCapabilities), `format${latestDataFormat()}`)).toBe(true);
+    expect(hasCapability(formatBootId('3f9c', '', localCapabilities), `format${latestDataFormat()}`)).toBe(
+      true,
+    );
   });
 
   it('fits its wire field with the longest deployment ID and all capabilities', () => {

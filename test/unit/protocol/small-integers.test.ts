@@ -6,7 +6,7 @@ import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { serialize } from 'node:v8';
 import { toV8SmallInteger } from '../../../core/protocol/wire/big-endian.js';
-import { encodeEntry, decodeEntryContent, parseEntry } from '../../../core/protocol/wire/entry.js';
+import { encodeEntry, decodeEntryContent, parseEntry } from '../../../core/protocol/wire/log-entry.js';
 import { unpackEntries, packEntries } from '../../../node/storage/entry-batch.js';
 
 /**
@@ -53,7 +53,11 @@ describe('V8’s small integer representation', () => {
     const parsed = parseEntry(entry.bytes, checksum);
     expect(parsed).toEqual(entry);
     const [unpacked] = unpackEntries(packEntries([parsed]));
-    for (const { epoch, seq } of [parsed, decodeEntryContent(parsed).version, unpacked ?? { epoch: 0.5, seq: 0.5 }])
+    for (const { epoch, seq } of [
+      parsed,
+      decodeEntryContent(parsed).version,
+      unpacked ?? { epoch: 0.5, seq: 0.5 },
+    ])
       expect([isSmall(epoch), isSmall(seq)]).toEqual([true, true]);
   });
 });

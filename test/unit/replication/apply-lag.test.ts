@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { checksum } from '../../../platform/checksum.js';
 import { entry, ScriptedWorker } from './harness.js';
 

@@ -3,7 +3,7 @@
  * first.
  */
 import { afterEach, expect, it } from '@jest/globals';
-import { findLastCommonPosition } from '../../../core/replication/primary/divergence.js';
+import { findLastCommonPosition } from '../../../core/replication/primary/log-divergence.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 
 /** Builds a log summary from a map of each epoch to its first sequence number. */

@@ -1,5 +1,5 @@
 /** Fixture: the recovered state of a replica that has never been written to. */
-import type { RecoveredReplica } from '../../../core/protocol/messages/log-command.js';
+import type { RecoveredReplica } from '../../../core/protocol/messages/log-writer-command.js';
 
 export function emptyReplica(): RecoveredReplica {
   return {

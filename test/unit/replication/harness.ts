@@ -7,10 +7,14 @@ import type { ConfigurationKind } from '../../../core/protocol/model/configurati
 import { assert } from '../../../core/assert.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
-import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
-import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/entry.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
+import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
-import type { LogWriterCommand, LogWriterResult, RecoveredReplica } from '../../../core/protocol/messages/log-command.js';
+import type {
+  LogWriterCommand,
+  LogWriterResult,
+  RecoveredReplica,
+} from '../../../core/protocol/messages/log-writer-command.js';
 import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';

@@ -1,7 +1,7 @@
 /** Idempotency records on a primary: their scope, checksum collisions, and clusters with older workers. */
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
-import { decodeEntryContent, requestDigest } from '../../../core/protocol/wire/entry.js';
+import { decodeEntryContent, requestDigest } from '../../../core/protocol/wire/log-entry.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
 import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';

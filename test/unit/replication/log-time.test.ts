@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { readEntryTimestamp } from '../../../core/protocol/wire/entry.js';
+import { readEntryTimestamp } from '../../../core/protocol/wire/log-entry.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry, ScriptedWorker } from './harness.js';
 

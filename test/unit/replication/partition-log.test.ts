@@ -16,7 +16,11 @@ function applyAll(log: PartitionLog, throughSeq: number): void {
   log.markApplied(throughSeq);
 }
 
-const sync = (cutTo: number, seqs: number[], copy: SyncLogToLeaderCommand['snapshot'] = null): SyncLogToLeaderCommand => ({
+const sync = (
+  cutTo: number,
+  seqs: number[],
+  copy: SyncLogToLeaderCommand['snapshot'] = null,
+): SyncLogToLeaderCommand => ({
   type: 'sync',
   partition: 0,
   epoch: 2,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import { acknowledgedPositions } from '../../../core/replication/table/applier.js';
+import { acknowledgedPositions } from '../../../core/replication/table/log-entry-applier.js';
 import { PeerBootHistory, maxTrackedLocalStores } from '../../../core/replication/state/peer-boot-history.js';
 import { ScriptedWorker, voters } from './harness.js';
 

@@ -1,7 +1,7 @@
 /** A scripted primary with one queue. */
 import { expect } from '@jest/globals';
 import { parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
-import { decodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
 import {

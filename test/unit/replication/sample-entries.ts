@@ -1,5 +1,5 @@
 /** Fixtures: minimal log entries and write operations. */
-import { encodeEntry, type Entry } from '../../../core/protocol/wire/entry.js';
+import { encodeEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { checksum } from '../../../platform/checksum.js';
 

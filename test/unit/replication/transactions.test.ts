@@ -1,7 +1,11 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { findKeyChange, decodeLogEntryChanges, encodeLogEntryChanges } from '../../../core/protocol/wire/entry-changes.js';
-import { encodeEntry, toKeyString, type Entry } from '../../../core/protocol/wire/entry.js';
+import {
+  findKeyChange,
+  decodeLogEntryChanges,
+  encodeLogEntryChanges,
+} from '../../../core/protocol/wire/log-entry-changes.js';
+import { encodeEntry, toKeyString, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { Row, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { jobKey } from '../../../core/protocol/model/queue.js';
@@ -64,7 +68,9 @@ it('the largest allowed transaction fits in one log entry, even if every key has
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);
     expect(
-      decodeLogEntryChanges(entryOf(encodeLogEntryChanges(evaluated.changes, evaluated.kept ?? evaluated.result))),
+      decodeLogEntryChanges(
+        entryOf(encodeLogEntryChanges(evaluated.changes, evaluated.kept ?? evaluated.result)),
+      ),
     ).toHaveLength(evaluated.changes.length);
   }
 });

@@ -1,6 +1,6 @@
 /** Checks that the limit on in-flight write bytes adapts to disk and peer throughput. */
 import { describe, expect, it } from '@jest/globals';
-import { WriteCongestionWindow } from '../../../core/replication/primary/write-window.js';
+import { WriteCongestionWindow } from '../../../core/replication/primary/write-congestion-window.js';
 
 const valueBytes = 1024 * 1024;
 const targetMs = 250;

@@ -22,7 +22,8 @@ function documentErrors(text: string): string[] {
   const document = parse(text) as Fields;
   if (document.kind === undefined) return helmValuesErrors(document);
   if (document.apiVersion === 'v1') return [];
-  const policyErrors = accessSpecSchema.safeParse(document.spec).error?.issues.map(({ message }) => message) ?? [];
+  const policyErrors =
+    accessSpecSchema.safeParse(document.spec).error?.issues.map(({ message }) => message) ?? [];
   // The policy file of a local cluster does not name a KvorumCluster.
   return [...policyErrors, ...(text.includes('tokenSha256') ? [] : manifestErrors(document))];
 }

@@ -4,14 +4,17 @@ import {
   buildStatusSnapshot,
   type ControllerStatusSnapshot,
 } from '../../../core/control/status/build-status-snapshot.js';
-import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-status-input.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { decodePartitionSnapshot } from '../../../core/status-snapshot/partition-encoding.js';
 import { report, PlannerFixture } from '../control/planner-fixture.js';
 
 const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 
-function healthOf(fixture: PlannerFixture, change: Partial<ControllerStatusInput> = {}): ControllerStatusInput {
+function healthOf(
+  fixture: PlannerFixture,
+  change: Partial<ControllerStatusInput> = {},
+): ControllerStatusInput {
   const view = fixture.view();
   const { now, record, workers } = view;
   return {
@@ -146,7 +149,10 @@ describe('the reported status of a partition', () => {
       const followers = fixture.worker('a').replicas.get(0)?.followers ?? [];
       for (const entry of followers) entry.lag = entry.id === 'd' ? 400 : 2;
     });
-    expect(decodePartitionSnapshot(snapshot.partitions[0] ?? '')).toMatchObject({ moving: true, learners: [3] });
+    expect(decodePartitionSnapshot(snapshot.partitions[0] ?? '')).toMatchObject({
+      moving: true,
+      learners: [3],
+    });
     expect(snapshot.works).toMatchObject([
       { kind: 'copy', worker: 'd', partitions: 1, done: 0, lagEntries: 400 },
     ]);

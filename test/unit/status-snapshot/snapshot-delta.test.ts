@@ -6,7 +6,10 @@ import type {
   LatencyTimeSlot,
 } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, diffSnapshots } from '../../../core/status-snapshot/snapshot-delta.js';
-import { encodePartitionSnapshot, decodePartitionSnapshot } from '../../../core/status-snapshot/partition-encoding.js';
+import {
+  encodePartitionSnapshot,
+  decodePartitionSnapshot,
+} from '../../../core/status-snapshot/partition-encoding.js';
 import { emptySnapshot } from './snapshots.js';
 
 const event = (id: number): EventSnapshot => ({

@@ -1,11 +1,15 @@
 /** Tests `StatusSnapshotFeed` with manual timers: on-demand snapshots, resumable deltas and limits. */
 import { describe, expect, it } from '@jest/globals';
-import type { ControllerStatusInput } from '../../../core/control/status/controller-view.js';
-import { latencyBucketIndex, latencySlotIndexAt, latencySlotMs } from '../../../core/status-snapshot/latency-history.js';
+import type { ControllerStatusInput } from '../../../core/control/status/controller-status-input.js';
+import {
+  latencyBucketIndex,
+  latencySlotIndexAt,
+  latencySlotMs,
+} from '../../../core/status-snapshot/latency-history.js';
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
 import { EventLog } from '../../../operator/events/event-log.js';
-import { StatusSnapshotFeed } from '../../../operator/status-page/snapshot-feed.js';
+import { StatusSnapshotFeed } from '../../../operator/status-page/status-snapshot-feed.js';
 import { parseWorkerActivity, ActivityPoller } from '../../../operator/status-page/activity-poller.js';
 import { PlannerFixture } from '../control/planner-fixture.js';
 import { ManualTimers } from '../../support/manual-timers.js';

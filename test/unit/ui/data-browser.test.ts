@@ -121,7 +121,9 @@ it('the data browser shows invisible characters in keys as code points', () => {
   expect(shown(' a  b ')).toBe('<U+0020>a  b<U+0020>');
   expect(shown('a\u202eb\u200b\n')).toBe('a<U+202E>b<U+200B><U+000A>');
   expect(shown('naïve/ключ/🔑')).toBe('naïve/ключ/🔑');
-  fc.assert(fc.property(text, (key) => expect(splitKeyForDisplay(key).every((part) => part.text !== '')).toBe(true)));
+  fc.assert(
+    fc.property(text, (key) => expect(splitKeyForDisplay(key).every((part) => part.text !== '')).toBe(true)),
+  );
 });
 
 describe('the permissions shown in the data browser', () => {

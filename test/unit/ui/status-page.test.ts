@@ -4,7 +4,12 @@ import fc from 'fast-check';
 import type { PartitionSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { locateKey } from '../../../ui/status/key-location.js';
-import { latencyToY, latencyScale, splitAtLatencyGaps, formatLatencyTick } from '../../../ui/status/latency-scale.js';
+import {
+  latencyToY,
+  latencyScale,
+  splitAtLatencyGaps,
+  formatLatencyTick,
+} from '../../../ui/status/latency-scale.js';
 import {
   ringCenterCoordinate,
   partitionAfterKeyPress,
@@ -108,7 +113,11 @@ describe('the latency chart', () => {
     expect(latencyScale([slot(1, 1, 1)])).toEqual({ low: 0, high: 1 });
     expect(latencyToY(10, { low: 0, high: 2 })).toBeCloseTo(0.5);
     expect([latencyToY(0, { low: 0, high: 2 }), latencyToY(1e9, { low: 0, high: 2 })]).toEqual([0, 1]);
-    expect([formatLatencyTick(-1), formatLatencyTick(2), formatLatencyTick(4)]).toEqual(['0.1 ms', '100 ms', '10 s']);
+    expect([formatLatencyTick(-1), formatLatencyTick(2), formatLatencyTick(4)]).toEqual([
+      '0.1 ms',
+      '100 ms',
+      '10 s',
+    ]);
   });
 
   it('draws no line across a period without writes', () => {

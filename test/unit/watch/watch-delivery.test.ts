@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { toKeyString } from '../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { Watch, WatchSink } from '../../../node/ports.js';
 import type { Change } from '../../../node/cluster/watch/change.js';

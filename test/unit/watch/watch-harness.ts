@@ -3,7 +3,7 @@ import type {
   ChangeFeedReadOutcome,
   ChangeFeedReadRequest,
 } from '../../../core/protocol/messages/change-feed-message.js';
-import type { Entry } from '../../../core/protocol/wire/entry.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { checksum } from '../../../platform/checksum.js';

@@ -1,11 +1,14 @@
 /** Merges the range results of several partitions or workers into one ordered list. */
-import { toKeyString } from '../../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../../core/protocol/wire/log-entry.js';
 import {
   resumeBoundAfterRow,
   type RangeChunk,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
-import { sortKeyedRows, type RowWithSortKey } from '../../../../core/replication/primary/range-merge.js';
+import {
+  sortKeyedRows,
+  type RowWithSortKey,
+} from '../../../../core/replication/primary/merge-unapplied-entries.js';
 import { isRuleEnabled } from '../../../../core/safety-rules.js';
 
 export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;

@@ -1,5 +1,5 @@
 /** The scan state of a range read in one local partition. */
-import { toKeyString } from '../../../../core/protocol/wire/entry.js';
+import { toKeyString } from '../../../../core/protocol/wire/log-entry.js';
 import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
 import {

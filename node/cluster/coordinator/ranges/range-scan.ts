@@ -20,12 +20,12 @@ import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { decodeRpcResponse, rpcFailureMessages, type RpcServiceOptions } from '../peer-rpc.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
 import { mergeRangeResults } from './merge-results.js';
-import { LocalRangePageReader } from './local-page.js';
+import { LocalRangePageReader } from './local-range-page-reader.js';
 import type { RangeQuery, RangeResult } from '../../../../core/protocol/model/range-query.js';
-import { thresholds } from '../../../../core/thresholds.js';
+import { thresholds } from '../../../../core/performance-thresholds.js';
 import { nextBackoffMs } from '../retry-queue.js';
 import type { Limits } from '../../../../core/limits.js';
-import { notAppliedOutcome } from '../../../../core/replication/primary/admission.js';
+import { notAppliedOutcome } from '../../../../core/replication/primary/request-admission.js';
 
 export interface RangeScanOptions extends RpcServiceOptions {
   budget: EventLoopBudget;

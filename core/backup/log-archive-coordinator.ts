@@ -1,0 +1,453 @@
+/**
+ * Controller-side state machine for the log archive. It assigns each partition's committed entries to a
+ * worker for archiving, and periodically writes a restore point to which a backup can be rolled forward. It
+ * performs no I/O: the caller sends its commands and delivers the reports.
+ *
+ *   find the latest restore point ─▶ gathering (files written for the previous controller) ─▶ resting
+ *
+ *   resting ──every interval──▶ taking ──▶ reaching ──▶ writing ──▶ resting
+ *      ▲                          │            │ the cut falls into a gap
+ *      └──── no consistent cut ───┴────────────┘
+ *
+ * A worker whose log was compacted before it was archived reports a gap, which the next restore point
+ * records.
+ */
+import { hasCapability } from '../protocol/model/boot-id.js';
+import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
+import type { RingRecord, WorkerId } from '../ring/ring-record.js';
+import type { ConsistentCutProvider } from './backup-machine.js';
+import { LogArchiveAssignment } from './log-archive-assignment.js';
+import { ArchivedPositionTracker, type RestorePointDraft } from './archived-positions.js';
+import { encodeRestorePoint, restorePointFormatVersion, type RestorePoint } from './restore-point.js';
+import type {
+  LogArchiveCommand,
+  LogArchiveReport,
+  LogArchiveReportOf,
+  LatestRestorePoint,
+} from './log-archive-message.js';
+import type { ConsistentCut } from './consistent-cut.js';
+import { canRunBackup, type BackupSourceSelectionInput } from './select-source-workers.js';
+
+export interface LogArchiveOptions {
+  /** Unique ID of this archiving session. */
+  run: string;
+  /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
+  target: string;
+  /** Directory of this cluster incarnation, relative to the target. */
+  directory: string;
+  release: string;
+  /** Timeline number. See `RestorePoint.branch`. */
+  branch: number;
+  /**
+   * The recovery point objective: each restore point should be written before the previous one is this old.
+   */
+  everyMs: number;
+  cut: ConsistentCutProvider;
+}
+
+/** A log archive command and the worker to send it to. */
+export interface AddressedLogArchiveCommand {
+  worker: WorkerId;
+  command: LogArchiveCommand;
+}
+
+type RangeState = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
+
+interface Writing {
+  type: 'writing';
+  restorePoint: RestorePoint;
+  draft: RestorePointDraft;
+  worker: WorkerId | null;
+  /** Monotonic time at which the command is sent again if there has been no response. */
+  resendAt: number;
+}
+
+/** Collects the files that workers archived for the previous controller. */
+interface Gathering {
+  type: 'gathering';
+  requested: Set<WorkerId>;
+  /** The workers that have reported all their files. */
+  completed: Set<WorkerId>;
+  until: number;
+}
+
+/**
+ * The state in which the log positions of the next restore point (`cut`) are known, and the controller waits
+ * for the workers to archive their logs up to them.
+ */
+interface Reaching {
+  type: 'reaching';
+  cut: ConsistentCut;
+  /** The workers that were asked to store their current file. */
+  requested: Set<WorkerId>;
+  since: number;
+}
+
+type Step = Gathering | { type: 'resting' } | { type: 'taking' } | Reaching | Writing;
+
+const retryMs = 5_000;
+/** Time after which a restore point stops waiting for a replica that is out of sync. */
+const laggingMs = 5_000;
+const responseTimeoutMs = 120_000;
+/**
+ * Time limit for collecting the files that workers archived for the previous controller, in milliseconds. If
+ * it is exceeded, those entries are archived again from the logs.
+ */
+const gatherMs = 15_000;
+
+/** Coordinates continuous log archiving for one controller. */
+export class LogArchiveCoordinator {
+  private assignment = new LogArchiveAssignment(0);
+  /** Archived positions, or null until the latest restore point has been looked up. */
+  private positions: ArchivedPositionTracker | null = null;
+  /** Describes the gap-free part of the log archive that ends at the latest restore point. */
+  private range: RangeState = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
+  private lookupWorker: WorkerId | null = null;
+  private lookupAt = -Infinity;
+  private step: Step = { type: 'resting' };
+  private nextCutAt = -Infinity;
+  private commands: AddressedLogArchiveCommand[] = [];
+  private readonly involved = new Set<WorkerId>();
+  /** Message that describes the latest problem, or '' if there is none. */
+  reason = '';
+  /**
+   * ID of the latest full backup that the archived log extends, or '' if none is known. Workers check that
+   * this backup is still usable whenever they write a restore point.
+   */
+  baseId = '';
+  /**
+   * Monotonic time since which all attempts to take a consistent cut for a restore point have failed. Null if
+   * the latest attempt succeeded.
+   */
+  refusedSince: number | null = null;
+  private startedAt = 0;
+  /**
+   * Counters of the requests for an immediate restore point (see `requestRestorePoint`):
+   * - `made`: all requests.
+   * - `started`: the requests made before work on the current restore point began.
+   * - `served`: the requests that a written restore point has satisfied.
+   */
+  private readonly requests = { made: 0, started: 0, served: 0 };
+  private breakCount = 0;
+
+  constructor(private readonly options: LogArchiveOptions) {}
+
+  /** Wall-clock time of the latest restore point, or 0 if there is none. */
+  get latestRestorePointMs(): number {
+    return this.range.wallMs;
+  }
+
+  /**
+   * Start time of the current contiguous log range, or 0 if there is no restore point. Older backups cannot
+   * be rolled forward to the latest restore point.
+   */
+  get sinceMs(): number {
+    return this.range.sinceMs;
+  }
+
+  /**
+   * Number of gaps in the log archive. A gap occurs when a log is compacted before it was archived, or when a
+   * restore point disappears from the backup target.
+   */
+  get lossCount(): number {
+    return (this.positions?.lossCount ?? 0) + this.breakCount;
+  }
+
+  /**
+   * Requests a restore point that includes every write acknowledged so far, without waiting for the interval.
+   */
+  requestRestorePoint(): void {
+    this.requests.made += 1;
+  }
+
+  get hasPendingRequest(): boolean {
+    return this.requests.served < this.requests.made;
+  }
+
+  /**
+   * Advances the state machine and returns the commands to send. Call it a few times per second.
+   *
+   * @param cluster - The cluster state, or null if the controller has no usable ring.
+   */
+  tick(now: number, cluster: BackupSourceSelectionInput | null): AddressedLogArchiveCommand[] {
+    if (cluster !== null) {
+      if (this.positions === null) this.lookUpLatest(now, cluster);
+      else this.advance(this.positions, now, cluster);
+    }
+    return this.commands.splice(0);
+  }
+
+  private get location() {
+    const { run, target, directory, branch } = this.options;
+    return { run, target, directory, branch };
+  }
+
+  private send(worker: WorkerId, command: LogArchiveCommand): void {
+    this.involved.add(worker);
+    this.commands.push({ worker, command });
+  }
+
+  private lookUpLatest(now: number, cluster: BackupSourceSelectionInput): void {
+    if (now < this.lookupAt) return;
+    const worker = cluster.workers.all().find((one) => canRunBackup(one))?.id;
+    if (worker === undefined) return;
+    this.lookupWorker = worker;
+    this.lookupAt = now + responseTimeoutMs;
+    this.assignment = new LogArchiveAssignment(cluster.record.partitionCount);
+    this.send(worker, { type: 'findLatest', ...this.location });
+  }
+
+  private advance(
+    positions: ArchivedPositionTracker,
+    now: number,
+    cluster: BackupSourceSelectionInput,
+  ): void {
+    const { step } = this;
+    if (step.type === 'gathering') return this.gather(step, now, cluster);
+    this.assign(positions, now, cluster);
+    const { cut } = this.options;
+    switch (step.type) {
+      case 'resting':
+        if (now < this.nextCutAt && this.requests.started === this.requests.made) return;
+        this.requests.started = this.requests.made;
+        this.startedAt = now;
+        this.step = { type: 'taking' };
+        return cut.begin(now);
+      case 'taking':
+        return this.take(cut.tick(now), now);
+      case 'reaching':
+        return this.reach(positions, step, now, cluster);
+      case 'writing':
+        return this.write(step, now, cluster);
+    }
+  }
+
+  private gather(step: Gathering, now: number, { record, workers }: BackupSourceSelectionInput): void {
+    const { requested, completed, until } = step;
+    for (const worker of workers.all()) {
+      if (!canRunBackup(worker) || requested.has(worker.id)) continue;
+      requested.add(worker.id);
+      this.send(worker.id, { type: 'gather', ...this.location });
+    }
+    const areAllDone = record.partitions.every(({ voters }) => voters.every(({ id }) => completed.has(id)));
+    if (areAllDone || now >= until) this.step = { type: 'resting' };
+  }
+
+  private assign(positions: ArchivedPositionTracker, now: number, cluster: BackupSourceSelectionInput): void {
+    for (const [worker, assigned] of this.assignment.assign(now, cluster)) {
+      const items = assigned.map(({ partition, isLastResort }) => {
+        const takesGap = isLastResort || !positions.isKnown(partition);
+        return { partition, seq: positions.resumePosition(partition), takesGap };
+      });
+      this.send(worker, { type: 'follow', ...this.location, items });
+      if (this.step.type === 'reaching') this.step.requested.delete(worker);
+    }
+  }
+
+  private take(found: ReturnType<ConsistentCutProvider['tick']>, now: number): void {
+    if (found === 'waiting') return;
+    if ('positions' in found) {
+      this.step = { type: 'reaching', cut: found, requested: new Set(), since: now };
+      this.refusedSince = null;
+      return;
+    }
+    // Even without a cut, have the workers store the entries that they have buffered.
+    this.reason = `Cannot create a restore point: ${found.refused}.`;
+    this.refusedSince ??= this.startedAt;
+    const { run, everyMs } = this.options;
+    this.waitUntil(now + Math.min(retryMs, everyMs));
+    for (const worker of this.assignment.workers) this.send(worker, { type: 'seal', run, items: [] });
+  }
+
+  private reach(
+    positions: ArchivedPositionTracker,
+    step: Reaching,
+    now: number,
+    cluster: BackupSourceSelectionInput,
+  ): void {
+    const { cut, since } = step;
+    const state = positions.checkCut(cut);
+    if (state === 'passed') return this.waitUntil(now + Math.min(retryMs, this.options.everyMs));
+    if (state === 'waiting') {
+      const late = now - since < laggingMs ? [] : cut.positions.filter((at) => positions.isBehind(at));
+      for (const { partition } of late) this.assignment.releaseIfLagging(partition, now, cluster);
+      return this.sealLaggingWorkers(positions, step);
+    }
+    const draft = positions.draft(cut);
+    const written = this.buildRestorePoint(cut, draft, cluster.record);
+    this.step = { type: 'writing', restorePoint: written, draft, worker: null, resendAt: now };
+  }
+
+  private sealLaggingWorkers(positions: ArchivedPositionTracker, { cut, requested }: Reaching): void {
+    const behind = new Set<WorkerId>();
+    for (const position of cut.positions) {
+      const worker = this.assignment.workerOf(position.partition);
+      if (worker !== null && !requested.has(worker) && positions.isBehind(position)) behind.add(worker);
+    }
+    for (const worker of behind) {
+      requested.add(worker);
+      const own = cut.positions.filter(({ partition }) => this.assignment.workerOf(partition) === worker);
+      const items = own.map(({ partition, seq }) => ({ partition, seq }));
+      this.send(worker, { type: 'seal', run: this.options.run, items });
+    }
+  }
+
+  private buildRestorePoint(
+    { wallMs }: ConsistentCut,
+    { partitions, files, isFirst }: RestorePointDraft,
+    record: RingRecord,
+  ): RestorePoint {
+    const { release, branch } = this.options;
+    const number = this.range.number + 1;
+    const highestEpoch = highestRingVersionOrEpoch(record);
+    const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.range;
+    // A new archive excludes backups from earlier epochs, which may predate an accepted data loss.
+    const fromEpoch = this.range.fromEpoch === 0 ? highestEpoch : this.range.fromEpoch;
+    return {
+      ...{ format: restorePointFormatVersion, release, number, first, sinceMs, fromEpoch, branch, wallMs },
+      ...{ dataFormat: record.formatVersion, highestEpoch, partitions, files },
+    };
+  }
+
+  private write(step: Writing, now: number, { workers }: BackupSourceSelectionInput): void {
+    if (now < step.resendAt) return;
+    const staying = workers.all().filter((one) => canRunBackup(one));
+    // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
+    const able =
+      staying.length > 0 ? staying : workers.all().filter((one) => canRunBackup({ ...one, leaving: false }));
+    const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
+    if (writer === undefined) return;
+    const worker = writer.id;
+    step.worker = worker;
+    step.resendAt = now + responseTimeoutMs;
+    const { number, first, wallMs } = step.restorePoint;
+    const content = encodeRestorePoint(step.restorePoint, this.options.directory);
+    const command = { ...this.location, number, wallMs, content };
+    if (!hasCapability(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...command });
+    this.send(worker, { type: 'checkedMark', ...command, continues: first < number, base: this.baseId });
+  }
+
+  handleReport(
+    worker: WorkerId,
+    report: LogArchiveReport,
+    now: number,
+    cluster: BackupSourceSelectionInput | null,
+  ): void {
+    if (report.run !== this.options.run) return;
+    switch (report.type) {
+      case 'latest':
+        return this.handleLookup(worker, report, now, cluster);
+      case 'following':
+        for (const { partition, seq } of report.items) {
+          this.positions?.recordStart(partition, seq);
+          this.assignment.confirm(partition);
+        }
+        return;
+      case 'short':
+        return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
+      case 'stored':
+        return this.positions?.recordFile(report);
+      case 'delayed':
+        this.reason = report.reason;
+        return;
+      case 'lost':
+        this.reason = report.reason;
+        for (const partition of report.partitions) this.assignment.release(partition, worker, now + retryMs);
+        return;
+      case 'marked':
+        return this.marked(report, now);
+      case 'broken':
+        return this.broken(report, now);
+      case 'unusableBase':
+        return;
+      case 'gathered':
+        if (this.step.type === 'gathering') this.step.completed.add(worker);
+        return;
+    }
+  }
+
+  private handleLookup(
+    worker: WorkerId,
+    { reason, number, newest }: LogArchiveReportOf<'latest'>,
+    now: number,
+    cluster: BackupSourceSelectionInput | null,
+  ): void {
+    if (worker !== this.lookupWorker || this.positions !== null) return;
+    if (reason !== '' || cluster === null) {
+      this.reason = reason;
+      this.lookupAt = now + retryMs;
+      return;
+    }
+    const latest = newest !== null && this.isOnTimeline(newest, cluster) ? newest : null;
+    this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
+    this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);
+    this.step = { type: 'gathering', requested: new Set(), completed: new Set(), until: now + gatherMs };
+  }
+
+  /**
+   * Returns whether a restore point is part of the cluster's current history, so that archiving can resume
+   * from it. It is not if a data loss was confirmed since. Nor is it if its position is beyond the end of a
+   * primary's log, which means that the cluster was rolled back.
+   */
+  private isOnTimeline(
+    { branch, partitions }: LatestRestorePoint,
+    { record, workers }: BackupSourceSelectionInput,
+  ): boolean {
+    if (branch !== this.options.branch || partitions.length !== record.partitionCount) return false;
+    return partitions.every(({ seq }, partition) => {
+      const { primary } = record.partitions[partition] ?? {};
+      const replica = workers.get(primary?.id ?? '')?.replicas.get(partition);
+      return replica === undefined || seq <= replica.lastSeq;
+    });
+  }
+
+  private marked({ number, reason }: LogArchiveReportOf<'marked'>, now: number): void {
+    const { step } = this;
+    if (step.type !== 'writing' || step.restorePoint.number !== number) return;
+    this.reason = reason;
+    if (reason !== '') {
+      step.resendAt = now + retryMs;
+      return;
+    }
+    this.range = step.restorePoint;
+    this.positions?.commitDraft(step.draft);
+    this.requests.served = this.requests.started;
+    // Start the next restore point early enough to store it within the interval, even if it takes twice as
+    // long.
+    const { everyMs } = this.options;
+    const leadMs = Math.min(everyMs / 2, Math.max(everyMs / 10, 2 * (now - this.startedAt)));
+    this.waitUntil(this.startedAt + everyMs - leadMs);
+  }
+
+  /**
+   * Handles a report that the previous restore point is missing from the backup target. Other files may be
+   * missing too, so the archive starts over after a gap.
+   */
+  private broken({ number }: LogArchiveReportOf<'broken'>, now: number): void {
+    if (this.step.type !== 'writing' || this.step.restorePoint.number !== number) return;
+    this.reason = 'The latest restore point has disappeared from the target.';
+    this.positions?.restart();
+    this.breakCount += 1;
+    this.range = { ...this.range, sinceMs: 0, wallMs: 0 };
+    this.waitUntil(now);
+  }
+
+  private waitUntil(untilMs: number): void {
+    this.step = { type: 'resting' };
+    this.nextCutAt = untilMs;
+  }
+
+  /** Handles a closed connection. Entries that the worker had not yet stored must be archived again. */
+  disconnected(worker: WorkerId, now: number): void {
+    this.assignment.releaseAll(worker, now);
+    if ('requested' in this.step) this.step.requested.delete(worker);
+    if (this.lookupWorker === worker) this.lookupAt = now;
+    if (this.step.type === 'writing' && this.step.worker === worker) this.step.resendAt = now;
+  }
+
+  /** Returns the commands that stop archiving on all workers involved. */
+  end(): AddressedLogArchiveCommand[] {
+    const { run } = this.options;
+    return [...this.involved].map((worker) => ({ worker, command: { type: 'end', run } }));
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Selects the worker that reads each partition for a backup. Partitions are spread evenly over in-sync
+ * followers. The primary is used only as a last resort, because load on it delays clients.
+ */
+import { isFollowerCaughtUp, servingPrimaryReport } from '../control/planning/planner-input.js';
+import { isWorkerUp, type WorkerDirectory, type WorkerRecord } from '../control/workers/worker-directory.js';
+import {
+  isSameReplicaIdentity,
+  type ReplicaIdentity,
+  type RingRecord,
+  type WorkerId,
+} from '../ring/ring-record.js';
+
+/** The cluster state from which backup sources are selected. */
+export interface BackupSourceSelectionInput {
+  record: RingRecord;
+  workers: WorkerDirectory;
+}
+
+/** Groups of equally suitable workers, best group first. */
+type Candidates = readonly (readonly WorkerId[])[];
+
+/**
+ * Returns the workers from which a partition can be backed up: first the in-sync followers, then the primary.
+ *
+ * @param isUrgent - Applies if the partition has no serving primary. If true, all intact replicas are
+ *   returned. If false, none are.
+ */
+export function listBackupSourceWorkers(
+  cluster: BackupSourceSelectionInput,
+  partition: number,
+  isUrgent: boolean,
+): Candidates {
+  const { record, workers } = cluster;
+  const configuration = record.partitions[partition];
+  if (configuration === undefined || configuration.epoch === 0) return [];
+  const { voters } = configuration;
+  const eligible = voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
+  const report = servingPrimaryReport(cluster, partition);
+  if (report === null) return isUrgent ? [eligible.map(({ id }) => id)] : [];
+  const followers = eligible.filter((voter) => isFollowerCaughtUp(report, voter));
+  const primary = eligible.filter((voter) => isSameReplicaIdentity(voter, configuration.primary));
+  return [followers.map(({ id }) => id), primary.map(({ id }) => id)];
+}
+
+/** Returns whether the worker can accept backup commands. */
+export function canRunBackup({ connected, leaving, runId }: WorkerRecord): boolean {
+  return connected && !leaving && runId !== '';
+}
+
+function canArchive(worker: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {
+  if (worker === undefined || !isWorkerUp(worker, voter)) return false;
+  const replica = worker.replicas.get(partition);
+  const isComplete = replica !== undefined && !replica.corrupt && !replica.copying;
+  return isComplete && canRunBackup(worker);
+}
+
+/**
+ * Assigns each partition to the least loaded worker among its preferred candidates. Partitions with the
+ * fewest candidates are assigned first, and those without any are omitted.
+ *
+ * @param load - Number of partitions already assigned to each worker. It is updated in place.
+ */
+export function assignBackupSources(
+  candidates: ReadonlyMap<number, Candidates>,
+  load: Map<WorkerId, number>,
+): Map<WorkerId, number[]> {
+  const shares = new Map<WorkerId, number[]>();
+  const choices = [...candidates].map(([partition, groups]) => {
+    return { partition, workers: groups.find((group) => group.length > 0) ?? [] };
+  });
+  choices.sort((a, b) => a.workers.length - b.workers.length || a.partition - b.partition);
+  for (const { partition, workers } of choices) {
+    const [chosen] = [...workers].sort((a, b) => (load.get(a) ?? 0) - (load.get(b) ?? 0));
+    if (chosen === undefined) continue;
+    load.set(chosen, (load.get(chosen) ?? 0) + 1);
+    shares.set(chosen, [...(shares.get(chosen) ?? []), partition]);
+  }
+  return shares;
+}

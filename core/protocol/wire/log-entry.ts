@@ -1,0 +1,202 @@
+/**
+ * Binary format of a replication log entry. The same bytes are sent over the network and stored on disk.
+ *
+ *   Offset  Type  Field
+ *    0      u8    format version (1, or 2 for a multi-change entry)
+ *    1      u8    kind
+ *    2      u8    flags
+ *    3      u8    idempotency key length
+ *    4      f64   epoch
+ *   12      f64   seq
+ *   20      f64   log time
+ *   28      u16   key length
+ *   30      u8    content type length
+ *   31      u8    reserved
+ *   32      u32   value length
+ *   36      u32   request digest
+ *   40            key, content type, idempotency key, value
+ *   last    u32   CRC-32 of all preceding bytes
+ *
+ * Numbers are big-endian. An entry includes its own outcome (created or replaced), so a retry with the same
+ * idempotency key gets the same response from the log as from the table.
+ */
+import { assert } from '../../assert.js';
+import {
+  getFloat64,
+  getUint16,
+  getUint32,
+  getFloat64AsInteger,
+  setFloat64,
+  setUint16,
+  setUint32,
+} from './big-endian.js';
+import { allocateArenaBytes } from './byte-arena.js';
+import { WireError } from './wire.js';
+import type { Version, WriteOperation } from '../model/operation.js';
+
+/** Computes the CRC-32 of `bytes`. */
+export type ChecksumFunction = (bytes: Uint8Array) => number;
+
+export const entryKinds = { put: 1, delete: 2, changes: 3 } as const;
+/**
+ * The kind of a log entry. A `changes` entry packs several changes into its value (see `log-entry-changes.ts`),
+ * and its key is that of the first change.
+ */
+export type EntryKind = keyof typeof entryKinds;
+
+export const entryHeaderBytes = 40;
+/** Data format of single-key entries, which every release can read. It is used whenever an entry fits it. */
+export const singleKeyEntryFormat = 1;
+/** Data format of multi-change entries. */
+export const multiKeyEntryFormat = 2;
+const flagCreated = 1;
+
+/** A log entry as the state machines hold it. Other fields are decoded from `bytes` on demand. */
+export interface Entry {
+  epoch: number;
+  seq: number;
+  bytes: Uint8Array;
+}
+
+/** The decoded fields of a log entry. */
+export interface EntryContent {
+  kind: EntryKind;
+  version: Version;
+  /** Log time in milliseconds. It is never lower than that of the previous entry. See `state/log-time.ts`. */
+  logTime: number;
+  /** True if the key did not exist before this entry. */
+  created: boolean;
+  key: Uint8Array;
+  contentType: string;
+  /** The ID of the entry's idempotency record (see `../model/idempotency.ts`); '' if it has none. */
+  idempotencyKey: string;
+  /**
+   * Checksum of the write request (see `requestDigest`), used to recognize a retry. 0 if the ID of the
+   * idempotency record already contains a hash of the request.
+   */
+  digest: number;
+  value: Uint8Array;
+}
+
+/**
+ * Returns a checksum of a write request, used to tell a retry from a different request with the same
+ * idempotency key. It is not cryptographically secure.
+ */
+export function requestDigest(operation: WriteOperation, checksum: ChecksumFunction): number {
+  const rest = `${operation.type} ${JSON.stringify(operation.precondition)} ${operation.contentType}`;
+  const head = new Uint8Array(operation.key.length + rest.length);
+  head.set(operation.key);
+  writeAscii(head, operation.key.length, rest);
+  return (checksum(head) ^ Math.imul(checksum(operation.value), 0x9e3779b1)) >>> 0;
+}
+
+function writeAscii(target: Uint8Array, at: number, text: string): void {
+  for (let index = 0; index < text.length; index += 1) target[at + index] = text.charCodeAt(index);
+}
+
+function readAscii(source: Uint8Array, at: number, length: number): string {
+  let text = '';
+  for (let index = at; index < at + length; index += 1) text += String.fromCharCode(source[index] ?? 0);
+  return text;
+}
+
+/** Encodes a log entry and appends its checksum. */
+export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): Entry {
+  const { key, contentType, idempotencyKey, value, version } = content;
+  assert(key.length > 0 && key.length <= 0xffff, 'the key length is out of range');
+  assert(
+    contentType.length <= 255 && idempotencyKey.length <= 255,
+    'the content type or idempotency key is too long',
+  );
+  const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
+  const bytes = allocateArenaBytes(length + 4);
+  bytes[0] = content.kind === 'changes' ? multiKeyEntryFormat : singleKeyEntryFormat;
+  bytes[1] = entryKinds[content.kind];
+  bytes[2] = content.created ? flagCreated : 0;
+  bytes[3] = idempotencyKey.length;
+  setFloat64(bytes, 4, version.epoch);
+  setFloat64(bytes, 12, version.seq);
+  setFloat64(bytes, 20, content.logTime);
+  setUint16(bytes, 28, key.length);
+  bytes[30] = contentType.length;
+  bytes[31] = 0;
+  setUint32(bytes, 32, value.length);
+  setUint32(bytes, 36, content.digest);
+  let at = entryHeaderBytes;
+  bytes.set(key, at);
+  writeAscii(bytes, (at += key.length), contentType);
+  writeAscii(bytes, (at += contentType.length), idempotencyKey);
+  bytes.set(value, at + idempotencyKey.length);
+  setUint32(bytes, length, checksum(bytes.subarray(0, length)));
+  return { epoch: version.epoch, seq: version.seq, bytes };
+}
+
+/**
+ * Validates the format, lengths, kind and checksum of an entry. Every entry from a peer or from disk is
+ * validated once.
+ *
+ * @throws {@link WireError} if the entry is invalid.
+ */
+export function parseEntry(bytes: Uint8Array, checksum: ChecksumFunction): Entry {
+  if (bytes.length < entryHeaderBytes + 5) throw new WireError('the log entry is too short');
+  const kindMax = bytes[0] === multiKeyEntryFormat ? entryKinds.changes : entryKinds.delete;
+  if (bytes[0] !== singleKeyEntryFormat && bytes[0] !== multiKeyEntryFormat)
+    throw new WireError(`the log entry has the unknown format ${bytes[0]}`);
+  if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > kindMax)
+    throw new WireError(`the log entry has the unknown kind ${bytes[1]}`);
+  const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
+  const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
+  if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0) throw new WireError('entry length mismatch');
+  if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
+    throw new WireError('entry checksum mismatch');
+  const epoch = getFloat64AsInteger(bytes, 4);
+  const seq = getFloat64AsInteger(bytes, 12);
+  if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(seq) || epoch < 1 || seq < 1) {
+    throw new WireError(`the log entry has an invalid epoch (${epoch}) or position (${seq})`);
+  }
+  return { epoch, seq, bytes };
+}
+
+/** Decodes the fields of a validated entry. Byte fields share memory with the entry. */
+export function decodeEntryContent(entry: Entry): EntryContent {
+  const { bytes } = entry;
+  const contentTypeAt = entryHeaderBytes + getUint16(bytes, 28);
+  const idempotencyAt = contentTypeAt + (bytes[30] ?? 0);
+  const valueAt = idempotencyAt + (bytes[3] ?? 0);
+  return {
+    kind: bytes[1] === entryKinds.put ? 'put' : bytes[1] === entryKinds.delete ? 'delete' : 'changes',
+    version: { epoch: entry.epoch, seq: entry.seq },
+    logTime: getFloat64(bytes, 20),
+    created: ((bytes[2] ?? 0) & flagCreated) !== 0,
+    key: bytes.subarray(entryHeaderBytes, contentTypeAt),
+    contentType: readAscii(bytes, contentTypeAt, bytes[30] ?? 0),
+    idempotencyKey: readAscii(bytes, idempotencyAt, bytes[3] ?? 0),
+    digest: getUint32(bytes, 36),
+    value: bytes.subarray(valueAt, valueAt + getUint32(bytes, 32)),
+  };
+}
+
+export function readEntryKey({ bytes }: Entry): Uint8Array {
+  return bytes.subarray(entryHeaderBytes, entryHeaderBytes + getUint16(bytes, 28));
+}
+
+/** Returns the highest data format among `entries`. */
+export function highestEntryFormat(entries: readonly Entry[]): number {
+  let newest = singleKeyEntryFormat;
+  for (const { bytes } of entries) newest = Math.max(newest, bytes[0] ?? 0);
+  return newest;
+}
+
+export function isMultiKeyEntry({ bytes }: Entry): boolean {
+  return bytes[1] === entryKinds.changes;
+}
+
+export function readEntryTimestamp({ bytes }: Entry): number {
+  return getFloat64(bytes, 20);
+}
+
+/** Converts a key to a string with one character per byte, for use as a map key. */
+export function toKeyString(key: Uint8Array): string {
+  // `apply` accepts a typed array, although its type declaration does not.
+  return String.fromCharCode.apply(null, key as unknown as number[]);
+}

@@ -1,0 +1,78 @@
+/**
+ * Effects: the I/O that the replica state machine requests. The worker executes them in order and makes no
+ * decisions of its own. An asynchronous effect has a `done` callback, which the worker calls through
+ * `ReplicaStateMachine.resume` with the completion time.
+ */
+import type { LogFields } from '../../log-event.js';
+import type { SerializedPolicy } from '../../protocol/messages/access-policy-message.js';
+import type { WorkerReport } from '../../protocol/messages/control-message.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
+import type { LogWriterCommand, LogWriterResult } from '../../protocol/messages/log-writer-command.js';
+import type { ReadOutcome, WriteOutcome } from '../../protocol/model/operation.js';
+import type { PeerMessage } from '../../protocol/messages/peer-message.js';
+import type { RingMember, WorkerId } from '../../ring/ring-record.js';
+
+/** One chunk of a received snapshot, to be staged in the table file. */
+export interface ReceivedSnapshotChunk {
+  number: number;
+  atSeq: number;
+  chunk: number;
+  rows: Uint8Array;
+  last: boolean;
+}
+
+export type ReplicaEffect =
+  /** Submits a command to the single log writer. Results arrive in submission order. */
+  | { type: 'log'; command: LogWriterCommand; done: (result: LogWriterResult) => void }
+  | {
+      type: 'readLog';
+      partition: number;
+      fromSeq: number;
+      bytesMax: number;
+      done: (entries: Entry[]) => void;
+    }
+  | {
+      type: 'apply';
+      batches: { partition: number; entries: readonly Entry[] }[];
+      /** The highest data format that the ring allows in the table. */
+      dataFormat: number;
+      done: (outcome: 'applied' | 'full') => void;
+    }
+  | { type: 'openSnapshot'; partition: number; done: (snapshot: { handle: number; atSeq: number }) => void }
+  | {
+      type: 'readSnapshot';
+      handle: number;
+      bytesMax: number;
+      done: (chunk: { rows: Uint8Array; last: boolean }) => void;
+    }
+  | { type: 'closeSnapshot'; handle: number }
+  | {
+      type: 'stage';
+      partition: number;
+      stage: ReceivedSnapshotChunk;
+      done: (outcome: 'staged' | 'full' | 'malformed') => void;
+    }
+  /** Installs a staged snapshot. `logTime` is the log time of its latest entry, or 0 if unknown. */
+  | { type: 'installSnapshot'; partition: number; number: number; done: (logTime: number) => void }
+  | { type: 'drop'; partition: number; done: () => void }
+  | { type: 'send'; peer: WorkerId; message: PeerMessage }
+  | { type: 'report'; controller: string; report: WorkerReport }
+  | { type: 'connect'; members: ReadonlyMap<WorkerId, RingMember> }
+  | { type: 'answer'; done: () => void }
+  /** Requests a call to `flush` at the end of this event loop iteration. */
+  | { type: 'flush' }
+  | { type: 'note'; message: string; fields: LogFields }
+  /** Persists an access policy, in effect order. A policy that does not match its hash is ignored. */
+  | { type: 'keepAccess'; policy: SerializedPolicy; done: (isValid: boolean) => void }
+  /** Starts enforcing an access policy. */
+  | { type: 'adoptAccess'; policy: SerializedPolicy }
+  /** Deletes the files of the quarantined local store with this number. */
+  | { type: 'deleteQuarantined'; number: number }
+  /**
+   * Quarantines the local store and exits the process. If `isRetained` is set, it may hold the only copy of some
+   * data, and is never deleted automatically.
+   */
+  | { type: 'stop'; reason: string; isRetained: boolean };
+
+export type WriteCallback = (outcome: WriteOutcome) => void;
+export type ReadCallback = (outcome: ReadOutcome) => void;

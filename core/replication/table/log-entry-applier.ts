@@ -1,0 +1,402 @@
+/**
+ * Applies log entries to the table and compacts the log. Only entries that are committed and locally durable
+ * are applied, one batch at a time. Entries are batched first: a large batch writes each table page only
+ * once, and no request waits for it, because newer values are served from memory. Workers apply on a
+ * staggered schedule. The log is then compacted up to the latest synced checkpoint of the table.
+ */
+import { assert } from '../../assert.js';
+import type { Entry } from '../../protocol/wire/log-entry.js';
+import type { AcknowledgedPosition } from '../../protocol/messages/log-writer-command.js';
+import { oldestDataFormat } from '../../ring/data-format.js';
+import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { slowestArchiveCursorSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { DiskSpace } from '../state/disk-pressure.js';
+import { historyQuotaPerLog } from '../state/history-quota.js';
+import { unindexAppliedEntries } from '../state/leader.js';
+import { releaseAppliedEntries, type Replica } from '../state/replica.js';
+import { LogApplySchedule } from './apply-schedule.js';
+
+const batchEntriesMax = 40_000;
+const batchBytesMax = 32 * 1024 * 1024;
+/** Estimated size of the table and index pages that one entry modifies, excluding its value. */
+const pageBytesPerEntry = 12 * 1024;
+/**
+ * Minimum ratio of free disk space to the estimated size of the unapplied log entries. Below this ratio,
+ * their size is counted exactly instead of being estimated.
+ */
+const estimateSafetyFactor = 8;
+/** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
+const fullRetryMs = 200;
+/**
+ * Fractions of `maxApplyLagEntries` and `maxApplyLagBytes` at which entries are applied to the table
+ * immediately, without the batching delay.
+ */
+const immediateApplyShare = { entries: 1 / 3, bytes: 1 / 4 };
+/**
+ * Fraction of `maxApplyLagEntries` that is released from memory at a time, after a batch was applied to the
+ * table. Releasing a whole batch would block the event loop for tens of milliseconds.
+ */
+const releaseShare = 1 / 120;
+/**
+ * Maximum number of peers whose acknowledged log positions a replica records. It matches the number that fits
+ * in a fence response.
+ */
+const acksMax = 32;
+
+interface Batch {
+  replica: Replica;
+  entries: readonly Entry[];
+  generation: number;
+}
+
+/** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
+export class LogEntryApplier {
+  private isApplying = false;
+  /**
+   * The entries of the current batch, by replica, that are applied to the table but not yet released from
+   * memory.
+   */
+  private finishing: Batch[] = [];
+  private readonly waiting = new Set<Replica>();
+  private waitingSince = 0;
+  /**
+   * Maximum estimated WAL usage of one transaction. It is reduced after a transaction runs out of disk space.
+   */
+  private walBytesMax = Infinity;
+  private retryAt = -Infinity;
+  private waitingSinceTurn = 0;
+  private readonly turns: LogApplySchedule;
+  /** Number of entries in memory at the last measurement. */
+  private entries = 0;
+  /**
+   * Upper bound on the total size of the log entries in memory. It is exact just after they were counted, and
+   * grows with each new entry.
+   */
+  private bytesAtMost = 0;
+  private countedAt = -Infinity;
+  /** Bytes of history that each log may retain for watches and version history. */
+  private historyBytes = Infinity;
+  /** Total size of all logs at the latest checkpoint. */
+  private allLogsBytes = 0;
+
+  constructor(private readonly context: ReplicaContext) {
+    this.turns = new LogApplySchedule(context.self.id, context.limits.applyDelayMs);
+  }
+
+  /** True if some entries that were applied to the table have not been released from memory yet. */
+  get isFinishing(): boolean {
+    return this.finishing.length > 0;
+  }
+
+  /**
+   * Schedules a replica's committed entries to be applied to the table. Call this when its commit position or
+   * durable position has advanced.
+   */
+  wake(replica: Replica): void {
+    if (this.target(replica) <= replica.log.applyingSeq) return;
+    if (this.waiting.size === 0) this.resetBatchTimer();
+    this.waiting.add(replica);
+  }
+
+  private target(replica: Replica): number {
+    const { log } = replica;
+    return replica.tableBusy || replica.deleting ? log.applyingSeq : log.durableCommitSeq;
+  }
+
+  /**
+   * Measures the log entries that are in memory and not yet applied to the table, and sets `context.lagging`
+   * if there are too many. Their size is counted exactly only when it is near a limit.
+   */
+  measureLag(): void {
+    const { context } = this;
+    const { maxApplyLagEntries, maxApplyLagBytes } = context.limits;
+    this.entries = 0;
+    for (const { log } of context.replicas.values()) this.entries += log.tail.length;
+    this.bytesAtMost += context.unmeasuredBytes;
+    context.unmeasuredBytes = 0;
+    const bytesThatMatter = this.isApplying ? maxApplyLagBytes : maxApplyLagBytes * immediateApplyShare.bytes;
+    if (this.bytesAtMost >= bytesThatMatter) this.bytesAtMost = this.countBytes();
+    context.lagging = this.entries >= maxApplyLagEntries || this.bytesAtMost >= maxApplyLagBytes;
+  }
+
+  /**
+   * True if a large value may be admitted. Half of the byte limit is reserved for small values. Bytes are
+   * recounted only near that threshold, and at most once per tick.
+   */
+  get canAdmitLargeValue(): boolean {
+    const { context } = this;
+    const bytesMax = context.limits.maxApplyLagBytes / 2;
+    if (this.bytesAtMost + context.unmeasuredBytes < bytesMax) return true;
+    if (context.now - this.countedAt >= context.limits.tickIntervalMs) {
+      this.bytesAtMost = this.countBytes();
+      this.countedAt = context.now;
+      context.unmeasuredBytes = 0;
+    }
+    return this.bytesAtMost < bytesMax;
+  }
+
+  /**
+   * Handles a disk measurement. If space is short, the logs are compacted immediately, because there may be
+   * no further writes to trigger compaction.
+   */
+  handleDiskSpace(space: DiskSpace): void {
+    const { diskPressure, replicas } = this.context;
+    diskPressure.recordMeasurement(space, this.unappliedBytes(space));
+    if (diskPressure.isLogTooLarge || diskPressure.isHigh)
+      for (const replica of replicas.values()) this.trim(replica);
+  }
+
+  /** Returns an upper bound on the size of the entries in memory. It is exact if disk space is short. */
+  private unappliedBytes({ freeBytes }: DiskSpace): number {
+    const atMost = this.bytesAtMost + this.context.unmeasuredBytes;
+    const isPlenty = atMost * estimateSafetyFactor <= freeBytes && !this.context.diskPressure.isHigh;
+    return isPlenty ? atMost : this.countBytes();
+  }
+
+  private countBytes(): number {
+    let bytes = 0;
+    for (const { log } of this.context.replicas.values())
+      for (const entry of log.tail) bytes += entry.bytes.length;
+    return bytes;
+  }
+
+  /** Continues the current batch, or starts the next one if it is due. Called on every tick. */
+  run(): void {
+    if (this.finishing.length > 0) this.finishSome();
+    if (this.isApplying || this.waiting.size === 0 || !this.isDue()) return;
+    this.resetBatchTimer();
+    const batches: Batch[] = [];
+    let count = 0;
+    let bytes = 0;
+    const walBytesMax = Math.min(this.walBytesMax, this.context.diskPressure.transactionBytesMax);
+    const walBytes = () => bytes + count * pageBytesPerEntry;
+    const isLargeEnough = () =>
+      count >= batchEntriesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
+    for (const replica of this.waiting) {
+      // A stalled replica's memory is ahead of the disk and is about to be reset.
+      if (replica.stalled) continue;
+      const target = this.target(replica);
+      if (target <= replica.log.applyingSeq) {
+        // Its table is being replaced, and its in-memory entries may already start after the snapshot. It is
+        // scheduled again after the installation.
+        this.waiting.delete(replica);
+        continue;
+      }
+      const waiting = replica.log.slice(replica.log.applyingSeq, target);
+      assert(waiting !== null, 'unapplied entries must be in memory');
+      const entries: Entry[] = [];
+      for (const entry of waiting) {
+        if (count > 0 && isLargeEnough()) break;
+        entries.push(entry);
+        count += 1;
+        bytes += entry.bytes.length;
+      }
+      if (entries.length > 0) replica.log.startApply(entries.length);
+      if (replica.log.applyingSeq >= target) this.waiting.delete(replica);
+      if (entries.length > 0) batches.push({ replica, entries, generation: replica.tableGeneration });
+      if (isLargeEnough()) break;
+    }
+    // If the WAL limit cut the batch short, the remaining entries are due immediately.
+    if (walBytes() >= walBytesMax) this.waitingSince = -Infinity;
+    if (batches.length > 0) this.start(batches, walBytes());
+  }
+
+  private resetBatchTimer(): void {
+    this.waitingSince = this.context.now;
+    this.waitingSinceTurn = this.turn();
+  }
+
+  private turn(): number {
+    return this.turns.at(this.context.wall, this.context.ring);
+  }
+
+  private isDue(): boolean {
+    const { now, limits, diskPressure } = this.context;
+    if (now < this.retryAt) return false;
+    return (
+      now - this.waitingSince >= limits.applyDelayMs ||
+      this.turn() !== this.waitingSinceTurn ||
+      diskPressure.isScarce ||
+      this.entries >= limits.maxApplyLagEntries * immediateApplyShare.entries ||
+      this.bytesAtMost >= limits.maxApplyLagBytes * immediateApplyShare.bytes
+    );
+  }
+
+  private start(batches: Batch[], walBytes: number): void {
+    this.isApplying = true;
+    this.context.emit({
+      type: 'apply',
+      batches: batches.map(({ replica, entries }) => ({ partition: replica.partition, entries })),
+      dataFormat: this.context.ring?.formatVersion ?? oldestDataFormat,
+      done: (outcome) => {
+        if (outcome === 'applied') {
+          this.walBytesMax *= 2;
+          this.finishing = batches;
+          return this.run();
+        }
+        this.isApplying = false;
+        this.walBytesMax = walBytes / 2;
+        this.retryAt = this.context.now + fullRetryMs;
+        for (const batch of batches) this.requeue(batch);
+        this.context.diskPressure.recordWrite('full');
+      },
+    });
+  }
+
+  /** Schedules a batch of entries again after the table rejected all of it for lack of disk space. */
+  private requeue({ replica, entries, generation }: Batch): void {
+    if (replica.tableGeneration !== generation) return;
+    replica.log.revertApply(entries.length);
+    this.waiting.add(replica);
+  }
+
+  /**
+   * Releases part of the applied batch from memory. The rest follows at the end of this and later event loop
+   * iterations.
+   */
+  private finishSome(): void {
+    let left = Math.ceil(this.context.limits.maxApplyLagEntries * releaseShare);
+    while (left > 0) {
+      const batch = this.finishing.shift();
+      if (batch === undefined) break;
+      const { entries } = batch;
+      if (entries.length > left) this.finishing.unshift({ ...batch, entries: entries.slice(left) });
+      this.finish({ ...batch, entries: entries.slice(0, left) });
+      left -= entries.length;
+    }
+    this.isApplying = this.isFinishing;
+    if (this.isFinishing) this.context.emit({ type: 'flush' });
+  }
+
+  private finish({ replica, entries, generation }: Batch): void {
+    if (replica.tableGeneration !== generation) return;
+    replica.log.markApplied(entries.length);
+    if (replica.leader !== null)
+      unindexAppliedEntries(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
+    releaseAppliedEntries(replica);
+    this.wake(replica);
+  }
+
+  /**
+   * Handles a table checkpoint. The table now contains these positions even after a crash, so earlier entries
+   * can be compacted once they are no longer needed.
+   */
+  checkpointed(positions: { partition: number; seq: number }[]): void {
+    this.shareHistory();
+    for (const { partition, seq } of positions) {
+      const replica = this.context.replicas.get(partition);
+      if (replica === undefined || replica.tableBusy || replica.deleting || replica.stalled) continue;
+      replica.log.markCheckpointed(seq);
+      this.trim(replica);
+    }
+    this.persistCommits(positions);
+  }
+
+  /** Persists commit positions and peer acknowledgements, for the next boot and the next leader selection. */
+  private persistCommits(positions: { partition: number }[]): void {
+    const commits = [];
+    for (const { partition } of positions) {
+      const replica = this.context.replicas.get(partition);
+      if (replica === undefined || replica.deleting || replica.stalled) continue;
+      const seq = Math.min(replica.log.commitSeq, replica.log.durable.lastSeq);
+      if (seq === replica.persistedCommitSeq) continue;
+      replica.persistedCommitSeq = seq;
+      const acks = isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [];
+      commits.push({ partition, seq, acks });
+    }
+    if (commits.length > 0) this.context.submit({ type: 'note', commits });
+  }
+
+  private shareHistory(): void {
+    const { limits, replicas } = this.context;
+    const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
+    this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
+    const quota = historyQuotaPerLog(sizes, limits.historyBytes);
+    this.historyBytes = Math.min(quota, limits.maxLogBytesPerPartition / 2);
+  }
+
+  /**
+   * Returns the position up to which a log can be compacted while keeping its quota of history for watchers
+   * and the log archive. The position is estimated from the average entry size.
+   */
+  private historySeq({ bytes, durable }: Replica['log']): number {
+    const share = this.historyBytes;
+    const held = durable.lastSeq - durable.baseSeq;
+    if (bytes <= share) return durable.baseSeq;
+    return durable.lastSeq - Math.floor((held * share) / bytes);
+  }
+
+  /** Returns the position after which entries are retained because an archiver has yet to read them. */
+  private archiveSeq(replica: Replica): number {
+    const { isScarce, isLogTooLarge } = this.context.diskPressure;
+    const hasSpace = !isScarce && !isLogTooLarge && this.allLogsBytes <= archiveRetentionBytesMax;
+    return hasSpace ? slowestArchiveCursorSeq(replica) : Infinity;
+  }
+
+  private trim(replica: Replica): void {
+    if (replica.tableBusy || replica.deleting || replica.stalled) return;
+    const { limits, diskPressure, peers } = this.context;
+    const { log } = replica;
+    const { baseSeq } = log.durable;
+    const isTooLarge = log.bytes > limits.maxLogBytesPerPartition || diskPressure.isLogTooLarge;
+    // A snapshot needs more disk space than the entries that it replaces. When space is low, keep the entries
+    // that connected peers need, so that only disconnected peers require a snapshot.
+    const neededSeq = diskPressure.isHigh ? connectedPeersSeq(replica, peers) : fullyReplicatedSeq(replica);
+    const kept = isTooLarge ? pinnedSeq(replica) : neededSeq;
+    const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
+    const historySeq = isScarce ? Infinity : this.historySeq(log);
+    const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
+    if (throughSeq <= baseSeq) return;
+    log.trim(throughSeq);
+    this.context.submit({ type: 'trim', partition: replica.partition, throughSeq }, () =>
+      log.revertTrim(throughSeq, baseSeq),
+    );
+  }
+}
+
+/** Returns the positions that peers acknowledged to this replica, as the current or a former leader. */
+export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] {
+  const acks = new Map(replica.acks);
+  const epoch = replica.leader?.epoch ?? 0;
+  for (const { id, storeId, matchSeq } of replica.leader?.peers.values() ?? []) {
+    if (matchSeq > 0) acks.set(localStoreKey({ id, storeId }), { id, storeId, epoch, seq: matchSeq });
+  }
+  const all = [...acks.values()];
+  if (all.length <= acksMax) return all;
+  return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
+}
+
+/** Returns the position that all voters and learners have reached. */
+export function fullyReplicatedSeq(replica: Replica): number {
+  const leader = replica.leader;
+  if (leader === null) return replica.allSeq;
+  let least = replica.log.durable.lastSeq;
+  for (const progress of leader.peers.values()) least = Math.min(least, progress.matchSeq);
+  return least;
+}
+
+/**
+ * Returns the highest position up to which the log can be compacted without removing entries that a connected
+ * follower still needs. Only a leader knows its followers' positions.
+ */
+function connectedPeersSeq(replica: Replica, connected: ReadonlyMap<WorkerId, unknown>): number {
+  let least = pinnedSeq(replica);
+  for (const { id, matchSeq } of replica.leader?.peers.values() ?? [])
+    if (connected.has(id)) least = Math.min(least, matchSeq);
+  return least;
+}
+
+/**
+ * Returns the position after which log entries must never be compacted. That is the position of the last
+ * table checkpoint or, if lower, of the oldest snapshot that is being sent.
+ */
+function pinnedSeq(replica: Replica): number {
+  let least = replica.log.checkpointedSeq;
+  for (const progress of replica.leader?.peers.values() ?? []) {
+    if (progress.snapshot !== null) least = Math.min(least, progress.snapshot.atSeq);
+  }
+  return least;
+}

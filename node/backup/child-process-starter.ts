@@ -1,0 +1,100 @@
+/**
+ * Starts and monitors the worker's child processes. They access the backup target, so that its client library,
+ * its credentials and the memory for backup files stay out of the worker. `child.ts` is their entry point.
+ */
+import { constants, setPriority } from 'node:os';
+import { fork } from 'node:child_process';
+import path from 'node:path';
+import { sanitizeFailureReason } from '../../core/backup/backup-message.js';
+
+/** A running child process. */
+export interface BackupChildProcess<ToChild> {
+  /** Sends a message, or drops it if the child has exited. */
+  send(message: ToChild): void;
+  /** Terminates the child. No callback is called afterwards. */
+  end(): void;
+}
+
+/** Starts a child process with typed messages. See {@link forkChildProcess} for the callbacks. */
+export type ChildProcessStarter<ToChild, FromChild> = (
+  onMessage: (message: FromChild) => void,
+  onExit: (reason: string) => void,
+) => BackupChildProcess<ToChild>;
+
+export type ChildProcessRole = 'backup' | 'log-archive' | 'key-reader' | 'loader';
+
+interface RoleSettings {
+  execArgv: string[];
+  isLowPriority: boolean;
+  stopSignal: NodeJS.Signals;
+}
+
+const smallHeap = ['--max-semi-space-size=4', '--max-old-space-size=128'];
+
+const roleSettings: Record<ChildProcessRole, RoleSettings> = {
+  backup: { execArgv: smallHeap, isLowPriority: true, stopSignal: 'SIGKILL' },
+  // Restore points wait for this process, so it must not starve on a busy host.
+  'log-archive': { execArgv: smallHeap, isLowPriority: false, stopSignal: 'SIGKILL' },
+  // SIGTERM lets it delete its decrypted files.
+  'key-reader': { execArgv: [], isLowPriority: true, stopSignal: 'SIGTERM' },
+  loader: { execArgv: ['--enable-source-maps'], isLowPriority: false, stopSignal: 'SIGKILL' },
+};
+
+/**
+ * Forks a child process with an IPC channel. The child runs until it is terminated or the worker exits.
+ *
+ * @param onMessage - Receives the child's messages.
+ * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
+ */
+export function forkChildProcess(
+  role: ChildProcessRole,
+  onMessage: (message: unknown) => void,
+  onExit: (reason: string) => void,
+): BackupChildProcess<object> {
+  const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
+  const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
+    execArgv,
+    serialization: 'advanced',
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  });
+  if (isLowPriority) lowerProcessPriority(child.pid);
+  let isActive = true;
+  const reportExit = (reason: string) => {
+    if (!isActive) return;
+    isActive = false;
+    onExit(sanitizeFailureReason(reason));
+  };
+  child.on('message', (message) => {
+    if (isActive) onMessage(message);
+  });
+  child.on('error', (error) => reportExit(error.message));
+  child.on('exit', (code, signal) => reportExit(signal ?? `code ${code ?? 0}`));
+  return {
+    send(message) {
+      if (child.connected) child.send(message, () => undefined);
+    },
+    end() {
+      isActive = false;
+      child.kill(stopSignal);
+    },
+  };
+}
+
+/** Returns a {@link ChildProcessStarter} for a role whose child process sends messages of type `FromChild`. */
+export function createChildProcessStarter<FromChild>(
+  role: ChildProcessRole,
+): ChildProcessStarter<object, FromChild> {
+  return (onMessage, onExit) => forkChildProcess(role, (message) => onMessage(message as FromChild), onExit);
+}
+
+/**
+ * Sets a process to below-normal priority. Call it right after spawning the process, so that all of its
+ * threads inherit the priority when they start.
+ */
+function lowerProcessPriority(pid: number | undefined): void {
+  try {
+    if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // The process has already exited, or the change is not permitted. The lower priority is optional.
+  }
+}

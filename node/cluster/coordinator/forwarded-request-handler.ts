@@ -1,0 +1,179 @@
+/**
+ * Serves the requests that other workers forward to this worker. Each request is submitted to the local
+ * replica once and is never forwarded again. It therefore takes at most one hop, even if the two workers have
+ * different ring configurations.
+ *
+ * A duplicated message must not be written twice. Connections deliver in order and a sender's request IDs
+ * increase, so an ID that is not above the highest one seen on the connection is a duplicate.
+ *
+ * The highest ID is tracked separately for each start of the sending process, so that a delayed message from
+ * before a restart does not make new IDs look like duplicates. IDs from different starts are far apart. The
+ * newer ones may be lower, because the sender's clock may have been set back.
+ */
+import { partitionOf } from '../../../core/ring/hash.js';
+import { keyBytesUpperBound, largeValueThresholdBytes } from '../../../core/limits.js';
+import type { NotAppliedOutcome, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { maxRequestOverheadBytes } from '../../../core/protocol/model/transaction.js';
+import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
+import { inFlightByteLimit, type LargeWriteLimiter } from './large-write-limiter.js';
+import {
+  fromForwardReadMessage,
+  fromForwardWriteMessage,
+  toReadReply,
+  toTransactionReply,
+  toWriteReply,
+} from './forward-message.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
+import type { CoordinatorOptions } from './coordinator-options.js';
+
+/**
+ * Minimum distance between two request IDs that indicates that the sending worker restarted between them. A
+ * worker's first request ID is its start time in milliseconds times 1,000, so this distance corresponds to
+ * one second.
+ */
+const minBootDistance = 1_000_000;
+const maxTrackedBoots = 4;
+/** Size of the low-priority queue to one peer above which large read responses are rejected, in bytes. */
+const bulkBytesMax = 32 * 1024 * 1024;
+/**
+ * Size of the send queue to one peer above which large transaction results are dropped, in bytes. It is
+ * higher than the limit for reads, because a transaction is more expensive to repeat.
+ */
+const transactionBulkBytesMax = 2 * bulkBytesMax;
+
+export interface ForwardedRequestHandlerOptions extends Pick<
+  CoordinatorOptions,
+  'limits' | 'local' | 'send'
+> {
+  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
+  bulkBytesTo: (peer: WorkerId) => number;
+  /**
+   * Maximum number of forwarded requests in progress. `maxRequestBytes` limits the total size of their
+   * values.
+   */
+  maxRequests: number;
+  maxRequestBytes: number;
+  largeWrites: LargeWriteLimiter;
+}
+
+export class ForwardedRequestHandler {
+  /**
+   * For each peer, the highest request ID received on the current connection, used to detect duplicates.
+   * There is one ID per start of the peer's process.
+   */
+  private readonly highestIds = new Map<WorkerId, number[]>();
+  /** The trace context of each peer's next write. */
+  private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
+  private inFlight = 0;
+  private bytesInFlight = 0;
+
+  constructor(private readonly options: ForwardedRequestHandlerOptions) {}
+
+  /** Discards the state of a peer, whose request IDs may restart on its next connection. */
+  peerDisconnected(peer: WorkerId): void {
+    this.highestIds.delete(peer);
+    this.traces.delete(peer);
+  }
+
+  trace(from: WorkerId, message: PeerMessageOf<'trace'>): void {
+    this.traces.set(from, message);
+  }
+
+  write(from: WorkerId, message: PeerMessageOf<'forwardWrite'>): void {
+    if (this.isDuplicate(from, message.id)) return;
+    const { local, limits, send } = this.options;
+    const operation = fromForwardWriteMessage(message);
+    const toReply = operation.type === 'transaction' ? toTransactionReply : toWriteReply;
+    const reply = (outcome: WriteOutcome) =>
+      send(from, toReply(message.id, outcome, local.ring()?.version ?? 0));
+    const size = message.value.length;
+    const overheadBytes = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
+    const rejection =
+      size > limits.maxValueBytes + overheadBytes
+        ? notAppliedOutcome('unavailable', 'the value is too large')
+        : this.validate(message, size);
+    if (rejection !== null) return reply(rejection);
+    this.inFlight += 1;
+    this.bytesInFlight += size;
+    const traced = this.traces.get(from);
+    if (traced?.id === message.id) operation.trace = traced.traceparent;
+    const done = (outcome: WriteOutcome) => {
+      this.inFlight -= 1;
+      this.bytesInFlight -= size;
+      reply(this.limitResult(from, outcome));
+    };
+    const { partition, epoch, deadlineMs } = message;
+    if (size < largeValueThresholdBytes) return local.write(partition, epoch, operation, done);
+    this.options.largeWrites.write(partition, epoch, operation, deadlineMs, done);
+  }
+
+  read(from: WorkerId, message: PeerMessageOf<'forwardRead'>): void {
+    if (this.isDuplicate(from, message.id)) return;
+    const { local, send } = this.options;
+    const toReply = (outcome: ReadOutcome) => toReadReply(message, outcome, local.ring()?.version ?? 0);
+    const reply = (outcome: ReadOutcome) => {
+      const response = toReply(outcome);
+      // Check the queue at response time, because many reads that waited for one quorum round complete
+      // together.
+      const isRejected =
+        response.value.length >= largeValueThresholdBytes && this.options.bulkBytesTo(from) > bulkBytesMax;
+      send(from, isRejected ? toReply(sendQueueFull) : response);
+    };
+    const rejection = this.validate(message, 0);
+    if (rejection !== null) return reply(rejection);
+    this.inFlight += 1;
+    local.read(message.partition, message.epoch, fromForwardReadMessage(message), (outcome) => {
+      this.inFlight -= 1;
+      reply(outcome);
+    });
+  }
+
+  /**
+   * Returns the write outcome to send to a peer. If the outcome has a large result and the send queue to that
+   * peer is full, returns a failure instead.
+   */
+  private limitResult(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
+    if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
+    const isSmall = (outcome.result?.length ?? 0) < largeValueThresholdBytes;
+    if (isSmall || this.options.bulkBytesTo(peer) <= transactionBulkBytesMax) return outcome;
+    return outcome.type === 'applied' ? { type: 'unknown', reason: sendQueueFull.detail } : sendQueueFull;
+  }
+
+  private isDuplicate(from: WorkerId, id: number): boolean {
+    const highestPerBoot = this.highestIds.get(from) ?? [];
+    for (let index = 0; index < highestPerBoot.length; index += 1) {
+      const highest = highestPerBoot[index] ?? 0;
+      if (Math.abs(id - highest) >= minBootDistance) continue;
+      if (id > highest) highestPerBoot[index] = id;
+      return id <= highest;
+    }
+    highestPerBoot.push(id);
+    if (highestPerBoot.length > maxTrackedBoots) highestPerBoot.shift();
+    this.highestIds.set(from, highestPerBoot);
+    return false;
+  }
+
+  /**
+   * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
+   * are validated too, because a key stored in the wrong partition could never be found.
+   */
+  private validate(
+    message: PeerMessageOf<'forwardWrite' | 'forwardRead'>,
+    size: number,
+  ): NotAppliedOutcome | null {
+    const { local, maxRequests, maxRequestBytes } = this.options;
+    if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
+      return notAppliedOutcome('overloaded', 'the primary has too many forwarded requests in flight');
+    const ring = local.ring();
+    if (ring === null) return notAppliedOutcome('unavailable', 'the primary has not received a ring yet');
+    const { key, partition } = message;
+    if (key.length === 0 || key.length > keyBytesUpperBound)
+      return notAppliedOutcome('unavailable', 'the key is malformed');
+    if (partitionOf(key, ring.partitionCount) !== partition)
+      return notAppliedOutcome('unavailable', 'the key belongs to another partition');
+    return null;
+  }
+}
+
+const sendQueueFull = notAppliedOutcome('overloaded', 'the send queue of the primary is full');

@@ -1,0 +1,198 @@
+/**
+ * Manages the claim requests that are waiting on this worker for a job to become available. Each job queue
+ * has one FIFO list of waiting requests and one watch. A new job wakes the first request, which wakes the
+ * next one if it got a job. Waiting requests therefore cause no load on the primary.
+ */
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
+import { partitionOf } from '../../core/ring/hash.js';
+import type { Watch, WatchSink } from '../ports.js';
+import type { Change } from '../cluster/watch/change.js';
+import type { Caller, OperationContext } from './operation.js';
+
+export interface BlockedClaimRequest {
+  queue: Uint8Array;
+  waitMs: number;
+  caller: Pick<Caller, 'isGone' | 'onRevoked'>;
+  /** Tries once to claim a job, and calls `done`. `isEmpty` means that no job was available. */
+  attempt(done: (isEmpty: boolean) => void): void;
+  /**
+   * Completes the claim request. Called once, with the milliseconds between its arrival and its last attempt.
+   */
+  finish(waitedMs: number): void;
+}
+
+interface Waiter extends BlockedClaimRequest {
+  startedAt: number;
+  attemptedAt: number;
+  isAttempting: boolean;
+  /**
+   * Whether the claim attempt in progress is the final one, after which the request completes even without a
+   * job.
+   */
+  isFinalAttempt: boolean;
+  cancelTimer: () => void;
+}
+
+type Dependencies = Pick<OperationContext, 'store' | 'clock' | 'timers'>;
+
+/**
+ * Minimum length of a queue's list of waiting claim requests before the requests of disconnected clients are
+ * removed from it. This cleanup is repeated whenever the length has doubled.
+ */
+const minSweepLength = 64;
+
+export class BlockedClaimRequests {
+  private readonly lists = new Map<string, WaitList>();
+
+  constructor(private readonly dependencies: Dependencies) {}
+
+  /** Adds a claim request, and retries it until it gets a job, fails or times out. */
+  add(claim: BlockedClaimRequest): void {
+    const name = toKeyString(claim.queue);
+    let list = this.lists.get(name);
+    if (list === undefined) {
+      list = new WaitList(claim.queue, this.dependencies, () => this.lists.delete(name));
+      this.lists.set(name, list);
+    }
+    list.add(claim);
+  }
+}
+
+class WaitList implements WatchSink {
+  private readonly waiters: Waiter[] = [];
+  private watch: Watch | null = null;
+  /**
+   * True if a job arrived while every waiting request already had a claim attempt in progress. The next
+   * attempt to finish then triggers another one, so that the job is not missed.
+   */
+  private hasUnclaimedJobs = false;
+  private sweepAt = minSweepLength;
+
+  constructor(
+    private readonly queue: Uint8Array,
+    private readonly dependencies: Dependencies,
+    private readonly onEmpty: () => void,
+  ) {}
+
+  add(claim: BlockedClaimRequest): void {
+    const { clock, timers } = this.dependencies;
+    const now = clock.now();
+    const waiter: Waiter = {
+      ...claim,
+      startedAt: now,
+      attemptedAt: now,
+      isAttempting: false,
+      isFinalAttempt: false,
+      cancelTimer: timers.after(claim.waitMs, () => this.attemptLast(waiter)),
+    };
+    claim.caller.onRevoked(() => this.stop(waiter));
+    this.waiters.push(waiter);
+    if (this.waiters.length > this.sweepAt) this.sweep();
+    // The request may be a retry that has already claimed a job, so it must not wait behind the others.
+    if (claim.caller.isGone) this.finish(waiter);
+    else this.attempt(waiter);
+  }
+
+  changes(changes: readonly Change[]): boolean {
+    this.wake(changes.filter(({ kind, isClaimed }) => kind === 'put' && !isClaimed).length);
+    return true;
+  }
+
+  /**
+   * Called when the queue's watch has started. Retries the claim, because the watch does not report jobs that
+   * were added before it started.
+   */
+  live(): boolean {
+    this.wake(1);
+    return true;
+  }
+
+  gone(): void {
+    this.watch = null;
+    this.startWatch();
+  }
+
+  /**
+   * Called when the queue's watch has ended. Completes all waiting claim requests, so that their clients can
+   * try another worker.
+   */
+  ended(): void {
+    this.watch = null;
+    for (const waiter of [...this.waiters]) this.attemptLast(waiter);
+  }
+
+  /**
+   * Tries to claim a job for each of the first `count` waiting requests. Requests that are already trying are
+   * skipped.
+   */
+  private wake(count: number): void {
+    let left = count;
+    for (const waiter of [...this.waiters]) {
+      if (left === 0) return;
+      if (waiter.isAttempting) continue;
+      if (waiter.caller.isGone) {
+        this.finish(waiter);
+        continue;
+      }
+      this.attempt(waiter);
+      left -= 1;
+    }
+    if (left > 0) this.hasUnclaimedJobs = true;
+  }
+
+  private attempt(waiter: Waiter): void {
+    waiter.isAttempting = true;
+    waiter.attemptedAt = this.dependencies.clock.now();
+    waiter.attempt((isEmpty) => {
+      waiter.isAttempting = false;
+      if (!isEmpty || waiter.isFinalAttempt) this.finish(waiter);
+      const mayBeMore = !isEmpty || this.hasUnclaimedJobs;
+      this.hasUnclaimedJobs = false;
+      if (mayBeMore) this.wake(1);
+      if (this.waiters.length > 0 && this.watch === null) this.startWatch();
+    });
+  }
+
+  private startWatch(): void {
+    const { store } = this.dependencies;
+    const ring = store.ring();
+    if (ring === null) return;
+    const watched = [{ text: toKeyString(this.queue), isPrefix: true }];
+    const partitions = [partitionOf(this.queue, ring.partitionCount)];
+    this.watch = store.watch({ watched, partitions, since: null }, this);
+    this.watch.start();
+  }
+
+  /**
+   * Tries one last time to claim a job for a request whose wait ends. This is needed even if the watch has
+   * reported no new job, because that does not prove that the queue is empty.
+   */
+  private attemptLast(waiter: Waiter): void {
+    waiter.isFinalAttempt = true;
+    if (!waiter.isAttempting && !waiter.caller.isGone) this.attempt(waiter);
+    else this.stop(waiter);
+  }
+
+  private stop(waiter: Waiter): void {
+    waiter.isFinalAttempt = true;
+    if (!waiter.isAttempting) this.finish(waiter);
+  }
+
+  private sweep(): void {
+    const disconnected = this.waiters.filter(({ caller, isAttempting }) => caller.isGone && !isAttempting);
+    for (const waiter of disconnected) this.finish(waiter);
+    this.sweepAt = Math.max(minSweepLength, 2 * this.waiters.length);
+  }
+
+  private finish(waiter: Waiter): void {
+    const index = this.waiters.indexOf(waiter);
+    if (index < 0) return;
+    this.waiters.splice(index, 1);
+    waiter.cancelTimer();
+    waiter.finish(waiter.attemptedAt - waiter.startedAt);
+    if (this.waiters.length > 0) return;
+    this.watch?.stop();
+    this.watch = null;
+    this.onEmpty();
+  }
+}

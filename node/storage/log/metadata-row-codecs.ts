@@ -1,0 +1,178 @@
+/**
+ * Converts the log file's metadata rows between objects and column tuples. The last column of each row is a
+ * checksum of the others.
+ */
+import type {
+  AcknowledgedPosition,
+  BootRecord,
+  EpochStart,
+  PeerBootRecord,
+} from '../../../core/protocol/messages/log-writer-command.js';
+import { checksumOfFields } from '../../../platform/checksum.js';
+import { DataLossError } from '../storage-error.js';
+
+/** The single row that describes the local store. */
+export interface LocalStoreMetadataRow {
+  storeId: string;
+  clusterId: string;
+  bootCount: number;
+  leaseMs: number;
+  endedCleanly: boolean;
+  ringVersion: number;
+  ring: Uint8Array | null;
+}
+
+/** The single row that records who owns the log file. */
+export interface LocalStoreOwnerRow {
+  /** ID of the worker that owns the local store, or '' if no worker has started on it yet. */
+  worker: string;
+  /**
+   * ID of the installation (deployment) whose controller last confirmed that these database files belong to
+   * it, or '' if no controller has done so.
+   */
+  deploymentId: string;
+  /**
+   * Number of transactions that changed the replication epoch that a replica has promised to follow or has
+   * synchronized with. It contributes to `LogState.position`, which detects that the log file was replaced by
+   * an older copy.
+   */
+  changes: number;
+}
+
+export interface ReplicaRow {
+  partition: number;
+  promisedEpoch: number;
+  syncedEpoch: number;
+  epochStarts: EpochStart[];
+  baseSeq: number;
+  commitSeq: number;
+  snapshotNumber: number;
+  firstRecord: number;
+  lostLog: boolean;
+  acks: AcknowledgedPosition[];
+}
+
+type StoreFields = [string, string, number, number, number, number, Uint8Array | null];
+type ReplicaFields = [number, number, number, string, number, number, number, number, number, string];
+
+export type StoreMetadataColumns = [...StoreFields, number];
+export type ReplicaColumns = [...ReplicaFields, number];
+export type PeerBootColumns = [
+  id: string,
+  storeId: string,
+  bootCount: number,
+  runId: string,
+  checksum: number,
+];
+export type StoreOwnershipColumns = [worker: string, home: string, changes: number, checksum: number];
+export type BootRecordColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
+
+/** SQL that selects the {@link StoreMetadataColumns}. */
+export const storeMetadataQuerySql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version,
+  ring, checksum FROM store`;
+
+function assertIntact(isIntact: boolean, name: string, subject: string): void {
+  if (!isIntact) throw new DataLossError(`${name}: the metadata row of ${subject} is corrupt`);
+}
+
+function storeChecksum(fields: StoreFields | StoreMetadataColumns): number {
+  return checksumOfFields(fields.slice(0, 6) as (string | number)[], fields[6]);
+}
+
+export function encodeStoreMetadataRow(row: LocalStoreMetadataRow): StoreMetadataColumns {
+  const { storeId, clusterId, bootCount, leaseMs, ringVersion, ring } = row;
+  const clean = row.endedCleanly ? 1 : 0;
+  const fields: StoreFields = [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring];
+  return [...fields, storeChecksum(fields)];
+}
+
+/** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
+export function decodeStoreMetadataRow(columns: StoreMetadataColumns, name: string): LocalStoreMetadataRow {
+  const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, storedChecksum] = columns;
+  assertIntact(storedChecksum === storeChecksum(columns), name, 'the store');
+  return { storeId, clusterId, bootCount, leaseMs, endedCleanly: clean === 1, ringVersion, ring };
+}
+
+export function encodeReplicaRow(row: ReplicaRow): ReplicaColumns {
+  const { partition, promisedEpoch, syncedEpoch, baseSeq, commitSeq, snapshotNumber, firstRecord } = row;
+  const starts = JSON.stringify(row.epochStarts.map(({ epoch, firstSeq }) => [epoch, firstSeq]));
+  const acks = JSON.stringify(row.acks);
+  const fields: ReplicaFields = [
+    partition,
+    promisedEpoch,
+    syncedEpoch,
+    starts,
+    baseSeq,
+    commitSeq,
+    snapshotNumber,
+    firstRecord,
+    row.lostLog ? 1 : 0,
+    acks,
+  ];
+  return [...fields, checksumOfFields(fields)];
+}
+
+/** Verifies and decodes a replica row. `name` is the file name for errors. @throws DataLossError */
+export function decodeReplicaRow(columns: ReplicaColumns, name: string): ReplicaRow {
+  const [partition, promisedEpoch, syncedEpoch, starts, baseSeq, ...rest] = columns;
+  const [commitSeq, snapshotNumber, firstRecord, lostLog, acks, storedChecksum] = rest;
+  assertIntact(storedChecksum === checksumOfFields(columns.slice(0, -1)), name, `partition ${partition}`);
+  return {
+    partition,
+    promisedEpoch,
+    syncedEpoch,
+    epochStarts: (JSON.parse(starts) as [number, number][]).map(([epoch, firstSeq]) => ({ epoch, firstSeq })),
+    baseSeq,
+    commitSeq,
+    snapshotNumber,
+    firstRecord,
+    lostLog: lostLog === 1,
+    acks: JSON.parse(acks) as AcknowledgedPosition[],
+  };
+}
+
+export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBootRecord): PeerBootColumns {
+  return [id, storeId, bootCount, runId, checksumOfFields([id, storeId, bootCount, runId])];
+}
+
+/**
+ * Verifies and decodes a row that records the latest known process start of another worker.
+ *
+ * @param name - The file name for the error message.
+ * @throws DataLossError if the row is corrupt.
+ */
+export function decodePeerBootRow(columns: PeerBootColumns, name: string): PeerBootRecord {
+  const [id, storeId, bootCount, runId, storedChecksum] = columns;
+  assertIntact(storedChecksum === checksumOfFields([id, storeId, bootCount, runId]), name, `worker ${id}`);
+  return { id, storeId, bootCount, runId };
+}
+
+export function encodeStoreOwnershipRow({
+  worker,
+  deploymentId,
+  changes,
+}: LocalStoreOwnerRow): StoreOwnershipColumns {
+  return [worker, deploymentId, changes, checksumOfFields([worker, deploymentId, changes])];
+}
+
+/** Verifies and decodes the owner row. `name` is the file name for errors. @throws DataLossError */
+export function decodeStoreOwnershipRow(columns: StoreOwnershipColumns, name: string): LocalStoreOwnerRow {
+  const [worker, deploymentId, changes, storedChecksum] = columns;
+  assertIntact(storedChecksum === checksumOfFields([worker, deploymentId, changes]), name, 'the owner');
+  return { worker, deploymentId, changes };
+}
+
+export function encodeBootRecordRow({ bootCount, runId, startPosition }: BootRecord): BootRecordColumns {
+  return [bootCount, runId, startPosition, checksumOfFields([bootCount, runId, startPosition])];
+}
+
+/** Decodes a row that records one start of this worker's process. Returns null if the row is corrupt. */
+export function decodeBootRecordRow([
+  bootCount,
+  runId,
+  startPosition,
+  checksum,
+]: BootRecordColumns): BootRecord | null {
+  const isIntact = checksum === checksumOfFields([bootCount, runId, startPosition]);
+  return isIntact ? { bootCount, runId, startPosition } : null;
+}
