@@ -62,7 +62,7 @@ export interface Entry {
 export interface EntryContent {
   kind: EntryKind;
   version: Version;
-  /** Log time in milliseconds. It is never lower than that of the previous entry. See `state/log-time.ts`. */
+  /** Log time in milliseconds. It is never lower than that of the previous entry. See `state/partition-clock.ts`. */
   logTime: number;
   /** True if the key did not exist before this entry. */
   created: boolean;
