@@ -144,6 +144,7 @@ function RowLink({ row, page, isTabStop }: { row: KeyListRow; page: KeyPage; isT
   }
   const { key, version } = row;
   const isChanged = changed.has(key);
+  const name = key.length > folderLength ? key.slice(folderLength) : key;
   return (
     <a
       class="row"
@@ -153,9 +154,7 @@ function RowLink({ row, page, isTabStop }: { row: KeyListRow; page: KeyPage; isT
     >
       <Icon path="M4 2.5h8v11h-8ZM5.5 5v1h5V5ZM5.5 7.5v1h5v-1ZM5.5 10v1h3v-1Z" />
       <span class="key">
-        <EscapedKeyName
-          text={elideMiddle(key.length > folderLength ? key.slice(folderLength) : key, maxNameLength)}
-        />
+        <EscapedKeyName text={elideMiddle(name, maxNameLength)} />
       </span>
       {isChanged ? <span key={version} class="changed" title="Changed since this page was opened" /> : null}
     </a>

@@ -22,6 +22,8 @@ export function NewKeyForm() {
     clearUnsaved();
     isNewKeyFormOpen.value = false;
   };
+  const { prefix } = currentRoute.value;
+  const setDraft = (value: ValueDraft | null) => (draft.value = value);
   const submit = async () => {
     const key = name.current?.value ?? '';
     if (draft.value === null || key === '') return;
@@ -49,20 +51,9 @@ export function NewKeyForm() {
       <ValueDraftForm submit={submit} close={close}>
         <label class="field">
           <span>Key</span>
-          <input
-            type="text"
-            ref={name}
-            spellcheck={false}
-            required
-            defaultValue={currentRoute.value.prefix}
-          />
+          <input type="text" ref={name} spellcheck={false} required defaultValue={prefix} />
         </label>
-        <ValueInputFields
-          text=""
-          lineEnd={'\n'}
-          type="text/plain"
-          changed={(values) => (draft.value = values)}
-        />
+        <ValueInputFields text="" lineEnd={'\n'} type="text/plain" changed={setDraft} />
         <label class="field short">
           <span>TTL (seconds)</span>
           <input type="number" ref={ttl} min={1} placeholder="No expiry" />

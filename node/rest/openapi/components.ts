@@ -14,9 +14,10 @@ const idempotentReplayHeader = {
   description: 'Present if this is the stored response to an earlier request with the same Idempotency-Key.',
   schema: { type: 'string', enum: ['true'] },
 };
+const digits = { type: 'string', pattern: '^[0-9]+$' };
 const staleHeader = {
   description: 'For reads that any replica may serve: the maximum age of the result, in milliseconds.',
-  schema: { type: 'string', pattern: '^[0-9]+$' },
+  schema: digits,
 };
 const waitedSecondsHeader = {
   description: 'With `wait`: the seconds between the arrival of the request and its last attempt.',
@@ -41,11 +42,7 @@ const requestIdSent = {
   description: 'Identifies the request in the worker log. Also returned for any request that sent one.',
   schema: { type: 'string', minLength: 1, maxLength: 128 },
 };
-const retryAfter = {
-  required: true,
-  description: 'Seconds to wait before retrying.',
-  schema: { type: 'string', pattern: '^[0-9]+$' },
-};
+const retryAfter = { required: true, description: 'Seconds to wait before retrying.', schema: digits };
 
 /** Returns OpenAPI responses for the error codes, grouped by HTTP status. */
 export function errorResponses(...codes: ErrorCode[]): Record<string, object> {

@@ -20,7 +20,13 @@ import {
   idempotentReplayHeaders,
   readHeaders,
 } from './components.js';
-import { json, keySchema, safeIntegerSchema, ttlSecondsSchema, keyVersionSchema } from './schema-builders.js';
+import {
+  responseOf,
+  keySchema,
+  safeIntegerSchema,
+  ttlSecondsSchema,
+  keyVersionSchema,
+} from './schema-builders.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   return {
@@ -54,11 +60,9 @@ const waitForChange = waitParameter(
 );
 const raw = { schema: { type: 'string', contentMediaType: 'application/octet-stream' } };
 const rawContent = { 'application/octet-stream': raw, '*/*': raw };
-const writeResponse = (description: string) => ({
-  description,
-  headers: { ...writeHeaders, ...waitedSecondsHeaders },
-  content: json('WriteResult'),
-});
+const writeResponse = (description: string) =>
+  responseOf('WriteResult', description, { ...writeHeaders, ...waitedSecondsHeaders });
+const writeParameters = [ifMatchParameter, ifNoneMatchParameter, idempotencyKeyParameter, requestIdParameter];
 
 const deletionVersion = {
   required: true,
@@ -103,10 +107,7 @@ const postOperation = (idSuffix: string) => ({
       minimum: 1,
       maximum: maxAllowedJobAttempts,
     }),
-    ifMatchParameter,
-    ifNoneMatchParameter,
-    idempotencyKeyParameter,
-    requestIdParameter,
+    ...writeParameters,
   ],
   requestBody: {
     required: false,
@@ -115,11 +116,7 @@ const postOperation = (idSuffix: string) => ({
   },
   responses: {
     '201': writeResponse('The job was enqueued under the returned key.'),
-    '200': {
-      description: 'The result of the increment, renewal or release.',
-      headers: writeHeaders,
-      content: json('IncrementResult'),
-    },
+    '200': responseOf('IncrementResult', 'The result of the increment, renewal or release.', writeHeaders),
     ...writeErrorCodes,
     ...errorResponses('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
     ...errorResponses('length-required', 'value-too-large', 'body-too-large', 'unsupported-media-type'),
@@ -147,15 +144,7 @@ export const buildKeyPathItem = (parameter: object, idSuffix: string) => ({
   put: {
     operationId: `putValue${idSuffix}`,
     summary: 'Writes a value',
-    parameters: [
-      timeToLive,
-      owner,
-      waitForLock,
-      ifMatchParameter,
-      ifNoneMatchParameter,
-      idempotencyKeyParameter,
-      requestIdParameter,
-    ],
+    parameters: [timeToLive, owner, waitForLock, ...writeParameters],
     requestBody: { required: true, description: 'The raw value.', content: rawContent },
     responses: {
       '200': writeResponse('The value was replaced.'),
@@ -169,7 +158,7 @@ export const buildKeyPathItem = (parameter: object, idSuffix: string) => ({
   delete: {
     operationId: `deleteValue${idSuffix}`,
     summary: 'Deletes a key',
-    parameters: [ifMatchParameter, ifNoneMatchParameter, idempotencyKeyParameter, requestIdParameter],
+    parameters: writeParameters,
     responses: {
       '204': {
         description: 'The key was deleted.',

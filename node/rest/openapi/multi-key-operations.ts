@@ -15,7 +15,15 @@ import {
   idempotentReplayHeaders,
   consistencySchema,
 } from './components.js';
-import { json, keySchema, prefixSchema, stringSchema, arraySchema, oneOfSchema } from './schema-builders.js';
+import {
+  json,
+  responseOf,
+  keySchema,
+  prefixSchema,
+  stringSchema,
+  arraySchema,
+  oneOfSchema,
+} from './schema-builders.js';
 
 const pageLimit = { type: 'integer', minimum: 1, maximum: 1_000 };
 const lines = { 'application/x-ndjson': { schema: { type: 'string' } } };
@@ -34,17 +42,13 @@ const results = (description: string) => ({
   content: { ...json('BatchResults'), 'application/problem+json': json('Problem')['application/json'] },
 });
 
+const batchKeySchema = { ...idempotencyKeyParameter.schema, maxLength: batchKeyLengthMax };
+
 export const batchOperations = {
   post: {
     operationId: 'batch',
     summary: 'Executes up to 1,000 independent operations',
-    parameters: [
-      {
-        ...idempotencyKeyParameter,
-        schema: { ...idempotencyKeyParameter.schema, maxLength: batchKeyLengthMax },
-      },
-      requestIdParameter,
-    ],
+    parameters: [{ ...idempotencyKeyParameter, schema: batchKeySchema }, requestIdParameter],
     requestBody: { required: true, content: json('Batch') },
     responses: {
       ...errorResponses(
@@ -52,10 +56,7 @@ export const batchOperations = {
         ...(['malformed-request', 'origin-not-allowed', 'method-not-allowed', 'request-timeout'] as const),
         ...(['value-too-large', 'body-too-large', 'uri-too-long', 'headers-too-large'] as const),
       ),
-      '200': {
-        description: 'All operations completed. Each has its own status.',
-        content: json('BatchResults'),
-      },
+      '200': responseOf('BatchResults', 'All operations completed. Each has its own status.'),
       '429': results('Some operations were rejected. Retry the same batch.'),
       '503': results('Some operations could not be executed. Retry the same batch.'),
       '504': results('The outcome of some operations is unknown.'),
@@ -84,7 +85,7 @@ export const listOperations = {
       queryParameter('consistency', 'With `eventual`, any replica may respond.', consistencySchema),
       requestIdParameter,
     ],
-    responses: { '200': { description: 'The page.', content: json('KeyList') }, ...readErrorCodes },
+    responses: { '200': responseOf('KeyList', 'The page.'), ...readErrorCodes },
   },
   delete: {
     operationId: 'deleteKeys',
@@ -96,15 +97,17 @@ export const listOperations = {
       requestIdParameter,
     ],
     responses: {
-      '200': {
-        description: 'The number of deleted keys, and whether the deletion is complete.',
-        content: json('DeleteRangeResult'),
-      },
+      '200': responseOf(
+        'DeleteRangeResult',
+        'The number of deleted keys, and whether the deletion is complete.',
+      ),
       ...readErrorCodes,
       ...errorResponses('outcome-unknown', 'disk-full'),
     },
   },
 };
+
+const historyCursor = { ...stringSchema, pattern: '^[1-9][0-9]{0,14}$' };
 
 export const historyOperations = {
   get: {
@@ -113,15 +116,12 @@ export const historyOperations = {
     parameters: [
       keyQueryParameter,
       queryParameter('limit', 'The maximum number of versions per page.', { ...pageLimit, default: 100 }),
-      queryParameter('after', 'Continues after the previous page.', {
-        ...stringSchema,
-        pattern: '^[1-9][0-9]{0,14}$',
-      }),
+      queryParameter('after', 'Continues after the previous page.', historyCursor),
       booleanQueryParameter('values', 'Includes the values.'),
       booleanQueryParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.'),
       requestIdParameter,
     ],
-    responses: { '200': { description: 'The versions.', content: json('History') }, ...readErrorCodes },
+    responses: { '200': responseOf('History', 'The versions.'), ...readErrorCodes },
   },
 };
 
@@ -158,11 +158,7 @@ export const transactionOperations = {
     parameters: [idempotencyKeyParameter, requestIdParameter],
     requestBody: { required: true, content: json('Transaction') },
     responses: {
-      '200': {
-        description: 'The transaction was committed.',
-        headers: idempotentReplayHeaders,
-        content: json('TransactionResult'),
-      },
+      '200': responseOf('TransactionResult', 'The transaction was committed.', idempotentReplayHeaders),
       ...writeErrorCodes,
       ...errorResponses(
         'malformed-body',
@@ -176,6 +172,7 @@ export const transactionOperations = {
   },
 };
 
+const watchedKeys = { ...arraySchema(keySchema), maxItems: 64 };
 const watchedPrefixes = { ...arraySchema(prefixSchema), maxItems: 64 };
 const cursor = { ...stringSchema, pattern: '^[0-9]+[.][A-Za-z0-9_-]+$' };
 
@@ -184,10 +181,7 @@ export const watchOperations = {
     operationId: 'watch',
     summary: 'Watches keys for committed changes',
     parameters: [
-      queryParameter('key', 'A key to watch; up to 64 keys and prefixes.', {
-        ...arraySchema(keySchema),
-        maxItems: 64,
-      }),
+      queryParameter('key', 'A key to watch; up to 64 keys and prefixes.', watchedKeys),
       queryParameter('prefix', 'A prefix to watch. An empty prefix selects all keys.', watchedPrefixes),
       booleanQueryParameter('values', 'Includes the values.'),
       booleanQueryParameter(
@@ -234,7 +228,7 @@ const importOperation = (operationId: string) => ({
   ],
   requestBody: { required: true, content: lines },
   responses: {
-    '200': { description: 'The import completed.', content: json('ImportResult') },
+    '200': responseOf('ImportResult', 'The import completed.'),
     ...errorResponses(
       'invalid-import',
       'import-interrupted',

@@ -7,11 +7,11 @@ import { dataRoutes } from '../data-routes.js';
 import { importOperations } from './multi-key-operations.js';
 import { keyPathParameter, errorResponses, keyQueryParameter } from './components.js';
 import { componentSchemas } from './schemas.js';
-import { json, nonNegativeIntSchema, stringSchema } from './schema-builders.js';
+import { nonNegativeIntSchema, responseOf, stringSchema } from './schema-builders.js';
 
 function statusOperation(operationId: string, summary: string, schema: string, ...codes: ErrorCode[]) {
   const responses = {
-    '200': { description: summary, content: json(schema) },
+    '200': responseOf(schema, summary),
     ...errorResponses('unknown-parameter', 'method-not-allowed', 'internal', ...codes),
   };
   return { get: { operationId, summary, responses } };

@@ -45,6 +45,16 @@ export function booleanSchema(description?: string) {
   return describeSchema({ type: 'boolean' }, description);
 }
 
+/** Returns the schema of a non-negative integer with a description. */
+export function countSchema(description: string) {
+  return { ...nonNegativeIntSchema, description };
+}
+
+/** Returns the schema of a string with a description. */
+export function textSchema(description: string) {
+  return { ...stringSchema, description };
+}
+
 /** Adds a description to a schema, unless `description` is undefined. */
 export function describeSchema<Schema extends object>(
   schema: Schema,
@@ -61,4 +71,9 @@ export function oneOfSchema(...values: string[]) {
 /** Returns the OpenAPI `content` object of a JSON body that references the schema with the given name. */
 export function json(schema: string) {
   return { 'application/json': { schema: { $ref: `#/components/schemas/${schema}` } } };
+}
+
+/** Returns an OpenAPI response whose JSON body references the schema with the given name. */
+export function responseOf(schema: string, description: string, headers?: object) {
+  return { description, ...(headers === undefined ? {} : { headers }), content: json(schema) };
 }

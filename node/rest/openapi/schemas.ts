@@ -8,28 +8,29 @@ import { requestSchemas } from './request-schemas.js';
 import {
   arraySchema,
   booleanSchema,
+  countSchema,
   nonNegativeIntSchema,
   describeSchema,
   int64Schema,
   objectSchema,
   oneOfSchema,
   stringSchema,
+  textSchema,
   keyVersionSchema,
 } from './schema-builders.js';
 
 const claimExpiresIn = { type: 'number', description: 'Seconds until the job claim expires.' };
 const attempt = { type: 'integer', minimum: 1, description: 'The number of this delivery of the job.' };
 const seconds = { type: 'number', description: 'Seconds until the key expires, unless it is renewed.' };
-const nextAfter = describeSchema(
-  stringSchema,
-  'Present if more may follow. Pass it as `after` to get the next page.',
-);
+const nextAfter = textSchema('Present if more may follow. Pass it as `after` to get the next page.');
+const dateTime = { ...stringSchema, format: 'date-time' };
+const stringList = arraySchema(stringSchema);
 const replica = { id: stringSchema, storeId: stringSchema };
 
 /** The optional properties that hold a value. A row has at most one of them. */
 const valueFieldSchemas = {
-  'value?': { ...stringSchema, description: 'The value, if it is valid UTF-8.' },
-  'valueBase64?': { ...stringSchema, description: 'The value, if it is binary.' },
+  'value?': textSchema('The value, if it is valid UTF-8.'),
+  'valueBase64?': textSchema('The value, if it is binary.'),
 };
 /** The optional properties that hold a value and its content type. */
 const contentSchemas = { ...valueFieldSchemas, 'contentType?': stringSchema };
@@ -54,10 +55,7 @@ const batchResult = objectSchema({
 
 const listRow = objectSchema({
   'key?': stringSchema,
-  'prefix?': describeSchema(
-    stringSchema,
-    'Instead of `key`: a common prefix of keys grouped by `delimiter`.',
-  ),
+  'prefix?': textSchema('Instead of `key`: a common prefix of keys grouped by `delimiter`.'),
   ...contentSchemas,
   'version?': keyVersionSchema,
   'expiresIn?': seconds,
@@ -68,9 +66,16 @@ const historyRow = objectSchema({
   'deleted?': booleanSchema('This version deleted the key.'),
   'created?': booleanSchema('This version created the key.'),
   'expiring?': booleanSchema('With `includeTtl=true`: it had a TTL or an owner.'),
-  'bytes?': describeSchema(nonNegativeIntSchema, 'The size of the value.'),
+  'bytes?': countSchema('The size of the value.'),
   'contentType?': stringSchema,
   ...valueFieldSchemas,
+});
+
+const changeRow = objectSchema({
+  key: stringSchema,
+  ...contentSchemas,
+  version: keyVersionSchema,
+  'deleted?': booleanSchema(),
 });
 
 const exportRow = objectSchema({
@@ -78,13 +83,9 @@ const exportRow = objectSchema({
   ...contentSchemas,
   version: keyVersionSchema,
   'ttl?': { type: 'number', description: 'The remaining TTL in seconds.' },
-  'expiresAt?': {
-    ...stringSchema,
-    format: 'date-time',
-    description: 'The expiry time of the key or of its owner.',
-  },
-  'notBefore?': { ...stringSchema, format: 'date-time', description: 'The end of the delay of a job.' },
-  'owner?': describeSchema(stringSchema, 'The owner of a dependent key.'),
+  'expiresAt?': describeSchema(dateTime, 'The expiry time of the key or of its owner.'),
+  'notBefore?': describeSchema(dateTime, 'The end of the delay of a job.'),
+  'owner?': textSchema('The owner of a dependent key.'),
 });
 
 const accessRule = objectSchema({
@@ -95,18 +96,14 @@ const accessRule = objectSchema({
 const workerStatus = objectSchema({
   id: stringSchema,
   url: stringSchema,
-  'pid?': describeSchema(
-    nonNegativeIntSchema,
-    'The process ID. Known only for this worker and its connected peers.',
-  ),
+  'pid?': countSchema('The process ID. Known only for this worker and its connected peers.'),
   state: oneOfSchema('ready', 'unreachable', 'draining'),
   zone: stringSchema,
   primaries: nonNegativeIntSchema,
   replicas: nonNegativeIntSchema,
 });
 
-const retainedCount = describeSchema(
-  nonNegativeIntSchema,
+const retainedCount = countSchema(
   'Stores that may hold the only copy of some data. They are never deleted automatically.',
 );
 
@@ -123,19 +120,15 @@ const voter = objectSchema({
   id: stringSchema,
   'url?': stringSchema,
   reachable: booleanSchema(),
-  'lag?': describeSchema(
-    nonNegativeIntSchema,
-    'The number of entries that the voter lacks. Omitted if unknown.',
-  ),
+  'lag?': countSchema('The number of entries that the voter lacks. Omitted if unknown.'),
 });
 
-const memberState = oneOfSchema('active', 'draining');
 const ringMember = objectSchema({
   host: stringSchema,
   peerPort: nonNegativeIntSchema,
   clientPort: nonNegativeIntSchema,
   zone: stringSchema,
-  state: memberState,
+  state: oneOfSchema('active', 'draining'),
 });
 const ringPartition = objectSchema({
   epoch: nonNegativeIntSchema,
@@ -161,10 +154,7 @@ export const componentSchemas = {
   KeyList: objectSchema({
     'keys?': arraySchema(listRow, 'The keys, in byte order.'),
     'nextAfter?': nextAfter,
-    'count?': describeSchema(
-      nonNegativeIntSchema,
-      'With `count=true`: the number of keys, and the only field.',
-    ),
+    'count?': countSchema('With `count=true`: the number of keys, and the only field.'),
   }),
   History: objectSchema({
     key: stringSchema,
@@ -174,21 +164,17 @@ export const componentSchemas = {
   DeleteRangeResult: objectSchema({
     'deleted?': nonNegativeIntSchema,
     'complete?': booleanSchema('If false, repeat the request to delete the remaining keys.'),
-    'count?': describeSchema(
-      nonNegativeIntSchema,
-      'With `dryRun=true`: the number of keys, and the only field.',
-    ),
+    'count?': countSchema('With `dryRun=true`: the number of keys, and the only field.'),
   }),
   IncrementResult: objectSchema({
-    ...{
-      key: stringSchema,
-      'value?': int64Schema,
-      version: keyVersionSchema,
-      'partition?': nonNegativeIntSchema,
-      'epoch?': nonNegativeIntSchema,
-      'acks?': nonNegativeIntSchema,
-    },
-    ...{ 'expiresIn?': seconds, 'claimExpiresIn?': claimExpiresIn },
+    key: stringSchema,
+    'value?': int64Schema,
+    version: keyVersionSchema,
+    'partition?': nonNegativeIntSchema,
+    'epoch?': nonNegativeIntSchema,
+    'acks?': nonNegativeIntSchema,
+    'expiresIn?': seconds,
+    'claimExpiresIn?': claimExpiresIn,
     'deadLettered?': booleanSchema('A release moved the job to `key`, in the dead-letter queue.'),
   }),
   ClaimResult: objectSchema({
@@ -206,49 +192,29 @@ export const componentSchemas = {
     'truncated?': booleanSchema('This is a retry, and the rows were too large to be stored.'),
   }),
   Changes: objectSchema({
-    changes: arraySchema(
-      objectSchema({
-        key: stringSchema,
-        ...contentSchemas,
-        version: keyVersionSchema,
-        'deleted?': booleanSchema(),
-      }),
-    ),
-    cursor: describeSchema(stringSchema, 'Pass it as `since` to continue.'),
+    changes: arraySchema(changeRow),
+    cursor: textSchema('Pass it as `since` to continue.'),
   }),
   ExportPage: objectSchema({
     keys: arraySchema(exportRow),
-    omitted: describeSchema(nonNegativeIntSchema, 'The number of keys on this page that have no row.'),
+    omitted: countSchema('The number of keys on this page that have no row.'),
     'nextAfter?': nextAfter,
   }),
   ImportResult: objectSchema({
-    rows: describeSchema(nonNegativeIntSchema, 'Rows that were stored.'),
-    'expired?': describeSchema(nonNegativeIntSchema, 'Rows that were skipped because they have expired.'),
-    'conflicts?': describeSchema(
-      nonNegativeIntSchema,
-      'Rows that were skipped because their condition did not hold.',
-    ),
-    'ownerMissing?': describeSchema(
-      nonNegativeIntSchema,
-      'Dependent rows that were skipped because their owner does not exist.',
-    ),
+    rows: countSchema('Rows that were stored.'),
+    'expired?': countSchema('Rows that were skipped because they have expired.'),
+    'conflicts?': countSchema('Rows that were skipped because their condition did not hold.'),
+    'ownerMissing?': countSchema('Dependent rows that were skipped because their owner does not exist.'),
     'ownerMissingLines?': arraySchema(
       nonNegativeIntSchema,
       'With `missingOwner=report`: their line numbers.',
     ),
-    'created?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys that were absent.'),
-    'replaced?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys whose value was replaced.'),
-    'unchanged?': describeSchema(nonNegativeIntSchema, 'With `onConflict`: keys that already had the value.'),
-    'skipped?': describeSchema(
-      nonNegativeIntSchema,
-      'With `onConflict`: keys whose different value was kept.',
-    ),
+    'created?': countSchema('With `onConflict`: keys that were absent.'),
+    'replaced?': countSchema('With `onConflict`: keys whose value was replaced.'),
+    'unchanged?': countSchema('With `onConflict`: keys that already had the value.'),
+    'skipped?': countSchema('With `onConflict`: keys whose different value was kept.'),
     'sampleKeys?': objectSchema(
-      {
-        created: arraySchema(stringSchema),
-        replaced: arraySchema(stringSchema),
-        skipped: arraySchema(stringSchema),
-      },
+      { created: stringList, replaced: stringList, skipped: stringList },
       'With `onConflict`: the first ten keys of each outcome.',
     ),
   }),
@@ -273,7 +239,7 @@ export const componentSchemas = {
     'Problem details (RFC 9457). Switch on `type` or `code`, which are stable. The texts may change.',
   ),
   Identity: objectSchema({
-    subject: describeSchema(stringSchema, 'The authenticated identity.'),
+    subject: textSchema('The authenticated identity.'),
     access: arraySchema(stringSchema, 'The names of the access policies that apply.'),
     rules: arraySchema(accessRule, 'The rules that apply. Their permissions are combined.'),
   }),
@@ -284,8 +250,8 @@ export const componentSchemas = {
     worker: stringSchema,
     keys: stringSchema,
     explain: stringSchema,
-    browse: describeSchema(stringSchema, 'The path of the data browser.'),
-    links: arraySchema(stringSchema),
+    browse: textSchema('The path of the data browser.'),
+    links: stringList,
   }),
   Status: objectSchema({
     ringVersion: nonNegativeIntSchema,
@@ -296,8 +262,7 @@ export const componentSchemas = {
       fullyReplicated: nonNegativeIntSchema,
       underReplicated: nonNegativeIntSchema,
       withoutQuorum: nonNegativeIntSchema,
-      lowReplicationFactor: describeSchema(
-        nonNegativeIntSchema,
+      lowReplicationFactor: countSchema(
         'Partitions with fewer than three voters, regardless of the replication factor.',
       ),
       moving: nonNegativeIntSchema,
@@ -319,7 +284,7 @@ export const componentSchemas = {
   }),
   Activity: objectSchema({
     worker: stringSchema,
-    bootId: { type: 'string', description: 'Changes each time the worker starts.' },
+    bootId: textSchema('Changes each time the worker starts.'),
     slotMs: { type: 'integer', description: 'The length of a time slot in milliseconds.' },
     slots: arraySchema(activitySlot),
     'disk?': objectSchema(
@@ -333,7 +298,7 @@ export const componentSchemas = {
     epoch: nonNegativeIntSchema,
     primary: stringSchema,
     voters: arraySchema(voter),
-    learners: arraySchema(stringSchema),
+    learners: stringList,
     quorum: nonNegativeIntSchema,
     toleratesReplicaLoss: booleanSchema(
       'Whether the key remains writable after the loss of one more replica.',
@@ -341,10 +306,7 @@ export const componentSchemas = {
     reportedBy: stringSchema,
   }),
   Ring: objectSchema({
-    formatVersion: describeSchema(
-      nonNegativeIntSchema,
-      'The data format that workers may write. It increases after an upgrade.',
-    ),
+    formatVersion: countSchema('The data format that workers may write. It increases after an upgrade.'),
     clusterId: stringSchema,
     version: nonNegativeIntSchema,
     epochCounter: nonNegativeIntSchema,

@@ -41,13 +41,8 @@ export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where
 }
 
 /** Returns the transaction operations of an increment. */
-export function buildIncrementOperations({
-  key,
-  by,
-  min,
-  max,
-  ttlMs,
-}: IncrementFields): TransactionOperation[] {
+export function buildIncrementOperations(increment: IncrementFields): TransactionOperation[] {
+  const { key, by, min, max, ttlMs } = increment;
   const add: TransactionOperation = { ...transactionOpDefaults, type: 'increment', key, by, min, max };
   return ttlMs === null ? [add] : [add, { ...transactionOpDefaults, type: 'limit', key, by: ttlMs }];
 }
