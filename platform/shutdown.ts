@@ -38,7 +38,7 @@ export class Shutdown {
   async stop(reason: string, code: number): Promise<void> {
     if (this.stoppingSince !== null) {
       if (this.now() - this.stoppingSince < duplicateSignalMs) return;
-      this.logger.warn('stopping immediately', { reason });
+      this.logger.warn('second stop request; exiting without finishing graceful shutdown', { reason });
       this.exit(code === 0 ? 1 : code);
       return;
     }

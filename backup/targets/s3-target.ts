@@ -74,7 +74,7 @@ export class S3Target implements BackupTarget {
     const command = new GetObjectCommand(this.object(name));
     const { Body: body } = await this.request(`cannot read ${name}`, () => this.client.send(command));
     if (body === undefined)
-      throw new TargetError('unreachable', `${this.description}: ${name} has no content`);
+      throw new TargetError('unreachable', `${this.description}: S3 returned no body for ${name}`);
     const chunks = readBody(body as Readable, `${this.description}: cannot read ${name}`);
     return Readable.from(chunks, { objectMode: false });
   }

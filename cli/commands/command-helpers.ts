@@ -32,7 +32,7 @@ export const sharedHelpTexts = {
  * milliseconds for settings.
  */
 export function parseDuration(text: string): number {
-  if (/^\d+$/.test(text)) throw new InvalidArgumentError(`A unit is required: ${text}s or ${text}ms.`);
+  if (/^\d+$/.test(text)) throw new InvalidArgumentError(`Add a time unit: ${text}s or ${text}ms.`);
   return asArgument(() => parseDurationMs(text, { min: 1, max: 2 ** 31 - 1 }));
 }
 

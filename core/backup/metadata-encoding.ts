@@ -76,18 +76,18 @@ export function parseMetadata(text: string, schema: MetadataSchema): object {
   try {
     value = JSON.parse(text);
   } catch {
-    throw corrupt('it is truncated or is not JSON');
+    throw corrupt('the file is truncated or is not JSON');
   }
-  if (!isObject(value)) throw corrupt('it is not a JSON object');
+  if (!isObject(value)) throw corrupt('the content is not a JSON object');
   const { checksum, ...document } = value;
   if (checksum !== undefined && !hasChecksum(document, checksum))
-    throw corrupt('its checksum does not match');
+    throw corrupt('the checksum does not match the content');
   if (typeof document.format === 'number' && document.format !== format)
     throw new InvalidMetadataError(
       `${subject} has format ${document.format}, but this release reads format ${format}.`,
     );
   if (checksum === undefined && Object.keys(document).some((name) => !uncheckedMembers.includes(name)))
-    throw corrupt('its checksum is missing');
+    throw corrupt('the "checksum" field is missing');
   const invalid = invalidField(document, { format: isNonNegativeInteger, ...checks });
   if (invalid !== undefined) throw corrupt(`the field "${invalid}" is invalid`);
   return document;

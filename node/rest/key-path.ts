@@ -88,7 +88,7 @@ export function parseKey(path: string, maxKeyBytes: number, prefix = kvPathPrefi
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');
   // A byte takes at most three characters, so longer input can be rejected without decoding.
   if (encoded.length > 3 * maxKeyBytes)
-    throw malformedKey(`it is longer than ${maxKeyBytes} bytes (--max-key-bytes)`);
+    throw malformedKey(`the key is longer than ${maxKeyBytes} bytes (--max-key-bytes)`);
   const key = percentDecode(encoded);
   if (key === null) throw malformedKey('a % is not followed by two hexadecimal digits');
   return validateKey(key, maxKeyBytes);
@@ -97,7 +97,7 @@ export function parseKey(path: string, maxKeyBytes: number, prefix = kvPathPrefi
 /** Returns `key` if it is valid UTF-8 without NUL and within the size limit. Throws `malformed-key`. */
 export function validateKey(key: Buffer, maxKeyBytes: number): Buffer {
   if (key.length > maxKeyBytes)
-    throw malformedKey(`it is ${key.length} bytes long, ${maxKeyBytes} are allowed (--max-key-bytes)`);
+    throw malformedKey(`the key is ${key.length} bytes long, ${maxKeyBytes} are allowed (--max-key-bytes)`);
   if (key.includes(0)) throw malformedKey('the key contains a zero byte');
   if (!isUtf8(key)) throw malformedKey('the key is not UTF-8');
   return key;

@@ -115,11 +115,11 @@ export function checkPut({ key, condition, expiry }: Put, where: string | null):
   if (expiry.type === 'owner') checkOwner(key, expiry.owner, where);
   else if (expiry.type !== 'keep') checkKeyLengthForTtl(key, where);
   else if (requiresAbsentKey(condition))
-    throw malformedQueryError('ttl=keep requires an existing key, but the condition forbids one', where);
+    throw malformedQueryError('ttl=keep cannot be used in a write that requires the key to be absent', where);
 }
 
 function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0) throw malformedQueryError('owner must be another key', where);
+  if (Buffer.compare(key, owner) === 0) throw malformedQueryError('a key cannot own itself', where);
   if (hashTagOf(key) === null || hashTagOf(key) !== hashTagOf(owner)) {
     const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
     throw validationError('hash-tag-mismatch', where, problem);

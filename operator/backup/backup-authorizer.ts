@@ -52,6 +52,6 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
     const permissions = new Permissions(caller.rules.map(compileRule));
     if (permissions.findMissing([{ verb: 'read', keys: keyPatternRange('*') }]) === null)
       return caller.subject;
-    throw new KvorumError('forbidden', `No backup was started. ${requirement} You are ${caller.subject}.`);
+    throw new KvorumError('forbidden', `No backup was started. ${requirement} Caller: ${caller.subject}.`);
   };
 }

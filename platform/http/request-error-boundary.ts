@@ -44,7 +44,7 @@ export class RequestErrorBoundary {
     if (error instanceof AssertionError) this.fatal(error);
     this.exceptions.add();
     this.log({ ...fields, ...errorLogFields(error) });
-    return new KvorumError('internal', 'The failure has been logged.', { cause: error });
+    return new KvorumError('internal', 'Unexpected error; see the server log for details.', { cause: error });
   }
 
   /** Logs the exception and terminates the process immediately, so that no caller can catch it. */

@@ -97,5 +97,5 @@ export function problemResponse(
  */
 export function errorResponse(error: unknown): HttpResponse {
   if (error instanceof KvorumError) return problemResponse(error.code, error.detail);
-  return problemResponse('internal', 'The failure has been logged.');
+  return problemResponse('internal', 'Unexpected error; see the server log for details.');
 }

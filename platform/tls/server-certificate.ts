@@ -100,7 +100,7 @@ export class ServerCertificate {
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
       const { tlsCert, tlsKey } = this.files;
-      throw new CertificateError(`${tlsCert} with ${tlsKey} cannot be used: ${reason}`, { cause });
+      throw new CertificateError(`TLS files ${tlsCert}, ${tlsKey} cannot be used: ${reason}`, { cause });
     }
     this.contents = contents;
     return true;

@@ -4,7 +4,7 @@ import { render, type ComponentChildren, type ComponentType, type ButtonHTMLAttr
 /** Renders `Page` into the `#page` element of the shared HTML document. */
 export function mountPage(Page: ComponentType): void {
   const root = document.getElementById('page');
-  if (root === null) throw new Error('the document has no #page');
+  if (root === null) throw new Error('cannot render the UI: the document has no #page element');
   root.replaceChildren();
   render(<Page />, root);
 }

@@ -15,7 +15,7 @@ export const hasStatusSnapshot = computed(() => statusConnection.snapshot.value 
 function snapshotField<Name extends keyof ClusterSnapshot>(name: Name) {
   return computed(() => {
     const { value: snapshot } = statusConnection.snapshot;
-    if (snapshot === null) throw new Error('no snapshot has been received yet');
+    if (snapshot === null) throw new Error('no cluster status snapshot has been received yet');
     return snapshot[name];
   });
 }

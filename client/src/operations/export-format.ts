@@ -91,7 +91,7 @@ export async function* readExport(
   let isComplete = false;
   for await (const { number, text } of readLines(source)) {
     lastNumber = number;
-    if (isComplete) throw invalidLineError(number, 'data follows the trailer');
+    if (isComplete) throw invalidLineError(number, 'unexpected data after the "end" trailer line');
     const fields = parseObject(text);
     if (fields === undefined) throw invalidLineError(number, 'not a JSON object');
     isComplete = 'end' in fields;
@@ -159,7 +159,7 @@ function unknownField(name: string): string {
 function trailerProblem(fields: Record<string, unknown>, rows: number): string | undefined {
   const unknown = Object.keys(fields).find((name) => !trailerFields.includes(name));
   if (unknown !== undefined) return unknownField(unknown);
-  if (fields.end !== true || typeof fields.rows !== 'number') return 'a trailer needs "end":true and "rows"';
+  if (fields.end !== true || typeof fields.rows !== 'number') return 'trailer must be {"end":true,"rows":N}';
   return fields.rows === rows ? undefined : `the file has ${rows} rows, but its trailer says ${fields.rows}`;
 }
 

@@ -27,7 +27,7 @@ export function validateExpiry(write: FakeStoreWrite, code: ErrorCode): FakeHttp
   const { op, key, ttl, owner, ifAbsent } = write;
   if (ttl !== undefined && owner !== undefined)
     return problemResponse(code, 'ttl and owner exclude each other.');
-  if (owner === key) return problemResponse(code, 'owner must be another key.');
+  if (owner === key) return problemResponse(code, 'a key cannot own itself.');
   if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
     const mismatchCode = code === 'malformed-query' ? 'hash-tag-mismatch' : code;
     return problemResponse(mismatchCode, 'Both keys need the same {tag}.');

@@ -146,9 +146,10 @@ export function parseEntry(bytes: Uint8Array, checksum: ChecksumFunction): Entry
     throw new WireError(`the log entry has the unknown kind ${bytes[1]}`);
   const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
   const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
-  if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0) throw new WireError('entry length mismatch');
+  if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0)
+    throw new WireError('the log entry has an invalid length or an empty key');
   if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
-    throw new WireError('entry checksum mismatch');
+    throw new WireError('the log entry does not match its checksum');
   const epoch = getFloat64AsInteger(bytes, 4);
   const seq = getFloat64AsInteger(bytes, 12);
   if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(seq) || epoch < 1 || seq < 1) {

@@ -156,7 +156,7 @@ function toImportRow(row: RestoredRow, limits: Limits): ImportRow {
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     const problem = describeRowError({ ...row }, error);
-    throw new Error(`${problem}. Keys restored before it remain.`, { cause: error });
+    throw new Error(`${problem}. Keys that were already restored are kept.`, { cause: error });
   }
 }
 

@@ -183,7 +183,7 @@ function parseIncrement(head: RequestHead, key: Uint8Array, parameters: Paramete
 
 function parseRenew(head: RequestHead, key: Uint8Array, seconds: string): RenewCommand {
   if (head.ifMatch === null)
-    throw preconditionRequired('A renewal requires If-Match with the version, or * for any.');
+    throw preconditionRequired('To renew a TTL, set If-Match to the version of the key, or * for any.');
   const condition = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   const ttlMs = toTtlMs(parseDecimal(seconds), 'renew');
   checkTransactionalCondition(condition, null);
@@ -214,7 +214,7 @@ function parseRelease(head: RequestHead, key: Uint8Array, parameters: Parameters
   const { type, versions } = parseWritePrecondition(head.ifMatch, head.ifNoneMatch);
   const [version] = versions ?? [];
   if (type !== 'ifMatch' || version === undefined || versions?.length !== 1)
-    throw preconditionRequired('A release requires If-Match with the version of the claim.');
+    throw preconditionRequired('To release a queue job, set If-Match to the version returned by its claim.');
   const idempotencyKey = checkIdempotencyKey(head.idempotencyKey);
   return { type: 'release', key, version, retry, minAttempt, idempotencyKey };
 }

@@ -81,8 +81,8 @@ export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const isAll = range.end === null && Buffer.compare(range.start, minDataKey) === 0;
   const isConfirmed = parseBooleanParameter(parameters, 'all');
   if (isAll && !isConfirmed)
-    throw malformedQueryError('this would delete every key; specify all=true to confirm');
-  if (!isAll && isConfirmed) throw malformedQueryError('all cannot be combined with a range');
+    throw malformedQueryError('this request would delete every key; specify all=true to confirm');
+  if (!isAll && isConfirmed) throw malformedQueryError('all=true cannot be combined with a key range');
   if (!parseBooleanParameter(parameters, 'dryRun')) return { type: 'deleteRange', range };
   return { type: 'list', query: buildRangeQuery(range, maxRowsPerPage, 'count'), includeTtl: false };
 }
@@ -106,7 +106,8 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
   // A common prefix can sort before `start` and still contain keys of the range.
   const inRange =
     Buffer.compare(resumeAt, range.start) > 0 && Buffer.compare(after, range.end ?? keyspaceEnd) < 0;
-  if (!inRange) throw malformedQueryError('after is outside the range; pass nextAfter of the previous page');
+  if (!inRange)
+    throw malformedQueryError('the after parameter is outside the range; use nextAfter of the previous page');
   return { ...query, range: unreadKeyRange(range, isReverse ? after : resumeAt, isReverse) };
 }
 

@@ -98,7 +98,8 @@ function parseWatch(query: string, lastEventId: string | null): WatchCommand {
   ];
   if (watched.length === 0)
     throw invalidWatchError('specify key or prefix; use an empty prefix to watch all keys');
-  if (watched.length > watchedMax) throw invalidWatchError(`specify at most ${watchedMax} keys and prefixes`);
+  if (watched.length > watchedMax)
+    throw invalidWatchError(`specify at most ${watchedMax} keys and prefixes in total`);
   const hasLastId = lastEventId !== null && lastEventId !== '';
   const since = hasLastId ? lastEventId : singleValue(given, 'since');
   return {

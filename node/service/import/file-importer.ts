@@ -136,7 +136,7 @@ export class FileImporter {
     if (!isUtf8(bytes)) throw this.invalidLine('invalid UTF-8; use valueBase64 for binary values');
     const text = bytes.toString('utf8').trim();
     if (text === '') return;
-    if (this.isComplete) throw this.invalidLine('data follows the trailer');
+    if (this.isComplete) throw this.invalidLine('unexpected data after the "end" trailer line');
     const fields = this.parseObject(text);
     if ('end' in fields) {
       this.acceptTrailer(fields);
@@ -172,7 +172,7 @@ export class FileImporter {
     if (unknown !== undefined) throw this.invalidLine(`unknown field ${quoteFieldName(unknown)}`);
     const { end, rows } = fields;
     if (end !== true || typeof rows !== 'number')
-      throw this.invalidLine('a trailer needs "end":true and "rows"');
+      throw this.invalidLine('trailer must be {"end":true,"rows":N}');
     if (rows !== this.rows)
       throw this.invalidLine(`the file has ${this.rows} rows, but its trailer says ${rows}`);
     this.isComplete = true;

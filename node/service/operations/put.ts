@@ -28,7 +28,7 @@ export const putKeyOperation: Operation<PutCommand, PutResult> = {
   validate(command, where) {
     checkPut(command, where);
     if (command.waitMs !== null && (command.expiry === null || !requiresAbsentKey(command.condition)))
-      throw malformedQueryError('wait acquires a lock, so it requires ttl and If-None-Match: *', where);
+      throw malformedQueryError('waiting for a lock (?wait) requires ttl and If-None-Match: *', where);
   },
 
   permissions: permissionsOfWrite,

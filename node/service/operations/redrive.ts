@@ -31,7 +31,7 @@ export type RedriveResult =
 function targetOf(key: Uint8Array): Uint8Array {
   const original = deadLetterToJobKey(key);
   if (original !== null) return original;
-  throw notAppliedError('malformed-key', 'key must be a key in a dead-letter queue, which is QUEUE~dead/');
+  throw notAppliedError('malformed-key', 'key must be a dead-lettered job, with the prefix QUEUE~dead/');
 }
 
 export const redriveJobsOperation: Operation<RedriveCommand, RedriveResult> = {

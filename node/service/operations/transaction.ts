@@ -130,7 +130,7 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   // The key of an enqueue is a queue, and each one writes a new key.
   const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
   if (new Set(written).size < written.length)
-    throw malformedBodyError('do', 'a key must not be written twice');
+    throw malformedBodyError('do', 'a transaction must not write the same key twice');
 }
 
 /** Throws if the transaction has too many parts for it, or its result, to be encoded. */

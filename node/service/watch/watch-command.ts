@@ -65,7 +65,7 @@ export function permissionsOfWatch({ watched }: WatchCommand): readonly Required
 export function resolveWatchPositions(command: WatchCommand, ring: RingRecord | null): ResolvedWatch {
   if (command.isInitial && command.waitMs !== null)
     throw invalidWatchError(
-      'initial cannot be combined with wait; get a cursor with wait=0, then list the keys',
+      'the initial and wait parameters cannot be combined; get a cursor with wait=0, then list the keys',
     );
   if (ring === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   const { clusterId, partitionCount } = ring;
