@@ -44,18 +44,14 @@ export class BulkRowReader {
   constructor(database: Database.Database) {
     const columns = 'epoch, seq, content_type, checksum, length(key), length(value)';
     this.headerStatement = database.prepare<[number, number], Columns>(`SELECT ${columns} ${sliceSql}`).raw();
-    this.contentStatement = database
-      .prepare<[number, number], Uint8Array | null>(
-        `SELECT CAST(group_concat(content, '') AS BLOB) FROM (SELECT key || value AS content ${sliceSql})`,
-      )
-      .pluck();
-    this.lengthStatement = database
-      .prepare<[number, number], number>(`SELECT length(key) + length(value) ${sliceSql}`)
-      .pluck();
+    const rowsSql = `SELECT key || value AS content ${sliceSql}`;
+    const contentSql = `SELECT CAST(group_concat(content, '') AS BLOB) FROM (${rowsSql})`;
+    this.contentStatement = database.prepare<[number, number], Uint8Array | null>(contentSql).pluck();
+    const lengthSql = `SELECT length(key) + length(value) ${sliceSql}`;
+    this.lengthStatement = database.prepare<[number, number], number>(lengthSql).pluck();
+    const boundsSql = 'SELECT min(id), max(id) FROM rows WHERE key >= ? AND key < ?';
     this.boundsStatement = database
-      .prepare<[Uint8Array, Uint8Array], [first: number | null, last: number]>(
-        'SELECT min(id), max(id) FROM rows WHERE key >= ? AND key < ?',
-      )
+      .prepare<[Uint8Array, Uint8Array], [first: number | null, last: number]>(boundsSql)
       .raw();
   }
 

@@ -3,16 +3,13 @@
  * readable without a private key, such as manifests, bypasses this module.
  */
 import { Readable } from 'node:stream';
+import type { BackupFile } from '../../core/backup/manifest.js';
 import { AgeError, decryptStream, ageEncrypt } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Name, size and hash of a file as stored in the target, after any encryption. */
-export interface StoredFileInfo {
-  name: string;
-  bytes: number;
-  sha256: string;
-}
+export type StoredFileInfo = Pick<BackupFile, 'name' | 'bytes' | 'sha256'>;
 
 /** Extension of encrypted backup files, which is the conventional one of the `age` encryption tool. */
 const encryptedExtension = '.age';
@@ -60,9 +57,8 @@ export async function readDataFile(
         `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
     );
   const stored = tapChunks(onChunk, await target.get(name));
-  return Readable.from(isEncryptedFileName(name) ? decryptFile(identities, stored) : stored, {
-    objectMode: false,
-  });
+  const content = isEncryptedFileName(name) ? decryptFile(identities, stored) : stored;
+  return Readable.from(content, { objectMode: false });
 }
 
 async function* tapChunks(onChunk: (chunk: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {

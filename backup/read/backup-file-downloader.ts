@@ -33,10 +33,8 @@ function hashMismatchError(name: string): CorruptBackupError {
  * @param file - Its name is relative to the target.
  * @throws CorruptBackupError, TargetError
  */
-export async function verifyStoredFileHash(
-  target: BackupTarget,
-  { name, sha256 }: HashedFile,
-): Promise<void> {
+export async function verifyStoredFileHash(target: BackupTarget, file: HashedFile): Promise<void> {
+  const { name, sha256 } = file;
   const stored = await hashStoredFile(target, name).catch((error: unknown) => {
     if (!isMissingFileError(error)) throw error;
     throw new CorruptBackupError(`${name} is missing.`, { cause: error });

@@ -46,10 +46,7 @@ export interface BackupKeyReadRequest {
 }
 
 /** Describes the backup and point in time that were selected as the source of a key restore. */
-export interface SelectedBackupInfo {
-  /** The backup ID. */
-  id: string;
-  clusterId: string;
+export interface SelectedBackupInfo extends Pick<Manifest, 'id' | 'clusterId'> {
   /**
    * Time as of which the data is restored, in milliseconds since the Unix epoch. Null if the backup's
    * partitions do not reflect a single point in time.

@@ -19,6 +19,8 @@ export interface LoadedRestorePoint extends RestorePointFile {
   content: RestorePoint;
 }
 
+type NamedFile = Pick<RestorePointFile, 'name'>;
+
 const readConcurrency = 16;
 /**
  * Maximum number of gap-free log ranges to look up, newest first. It limits the number of reads when a log
@@ -52,10 +54,7 @@ export async function listRestorePoints(
 }
 
 /** Reads a restore point and checks that it matches its file name. @throws InvalidMetadataError, TargetError */
-export async function readRestorePoint(
-  target: BackupTarget,
-  { name }: Pick<RestorePointFile, 'name'>,
-): Promise<RestorePoint> {
+export async function readRestorePoint(target: BackupTarget, { name }: NamedFile): Promise<RestorePoint> {
   const restorePoint = parseRestorePoint((await readEntireFile(target, name)).toString());
   const named = parseRestorePointFile(name);
   if (named?.number === restorePoint.number && named.wallMs === Math.trunc(restorePoint.wallMs))
@@ -68,10 +67,7 @@ export async function readRestorePoint(
  *
  * @throws CorruptBackupError, TargetError
  */
-export async function requireRestorePoint(
-  target: BackupTarget,
-  { name }: Pick<RestorePointFile, 'name'>,
-): Promise<RestorePoint> {
+export async function requireRestorePoint(target: BackupTarget, { name }: NamedFile): Promise<RestorePoint> {
   try {
     return await readRestorePoint(target, { name });
   } catch (error) {
@@ -148,9 +144,9 @@ function missingPredecessorError({ name }: RestorePointFile): CorruptBackupError
  */
 export async function restorePointsAfterBackup(
   backup: Manifest,
-  to: Pick<RestorePointFile, 'name'>,
+  to: NamedFile,
   timelinePoints: readonly RestorePointFile[],
-  read: (restorePoint: Pick<RestorePointFile, 'name'>) => Promise<RestorePoint>,
+  read: (restorePoint: NamedFile) => Promise<RestorePoint>,
 ): Promise<LoadedRestorePoint[]> {
   const last = await read(to);
   const problem = checkBackupFormat(to.name, last);

@@ -30,28 +30,23 @@ export function httpStatusToErrorKind(status: number): TargetErrorKind {
 
 export function createBackupFileServer(directory: DirectoryTarget, keys: ClusterKeys): Server {
   const options = { requestTimeout: requestTimeoutMs };
-  const server = createServer(options, (request, response) => void serve(directory, request, response));
+  const server = createServer(options, (request, response) => {
+    const fail = (error: unknown) => sendError(error, request, response);
+    void handleRequest(directory, request, response).catch(fail);
+  });
   return createNetServer((socket) => {
     const reject = () => socket.destroy();
     acceptPeer(socket, keys, handshakeTimeoutMs, (transport) => server.emit('connection', transport), reject);
   });
 }
 
-async function serve(
-  directory: DirectoryTarget,
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
-  try {
-    await handleRequest(directory, request, response);
-  } catch (error) {
-    // Destroy the connection so that a partial response does not look complete.
-    if (response.headersSent) return void response.destroy();
-    // Drain the request first, or a client that is still uploading would see a reset instead of the error.
-    await finished(request.resume()).catch(() => undefined);
-    const kind = error instanceof TargetError ? error.kind : 'unreachable';
-    response.writeHead(statusByKind[kind]).end((error as Error).message);
-  }
+async function sendError(error: unknown, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  // Destroy the connection so that a partial response does not look complete.
+  if (response.headersSent) return void response.destroy();
+  // Drain the request first, or a client that is still uploading would see a reset instead of the error.
+  await finished(request.resume()).catch(() => undefined);
+  const kind = error instanceof TargetError ? error.kind : 'unreachable';
+  response.writeHead(statusByKind[kind]).end((error as Error).message);
 }
 
 async function handleRequest(

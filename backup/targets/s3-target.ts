@@ -62,11 +62,8 @@ export class S3Target implements BackupTarget {
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
-    const command = new PutObjectCommand({
-      ...this.object(name),
-      Body: content,
-      ContentLength: content.length,
-    });
+    const input = { ...this.object(name), Body: content, ContentLength: content.length };
+    const command = new PutObjectCommand(input);
     await this.request(`cannot write ${name}`, () => this.client.send(command));
   }
 

@@ -8,7 +8,7 @@ import {
   recoveryPointOfBackup,
   type RecoveryTarget,
 } from '../../core/backup/select-recovery-point.js';
-import { totalBackupBytes, partitionsMissingFromBackup } from '../../core/backup/manifest.js';
+import { totalBackupBytes, partitionsMissingFromBackup, type Manifest } from '../../core/backup/manifest.js';
 import {
   formatRecoveryPoint,
   lastRecoveryPointBefore,
@@ -24,10 +24,7 @@ import { listRestorePoints, readRestorePointsBackward } from '../read/restore-po
 import { PointInTimeReader } from '../read/point-in-time-reader.js';
 import type { BackupTarget } from '../targets/target.js';
 
-export interface VerifiedBackup {
-  id: string;
-  clusterId: string;
-  outcome: 'good' | 'partial';
+export interface VerifiedBackup extends Pick<Manifest, 'id' | 'clusterId' | 'outcome'> {
   /**
    * Time as of which the data would be restored, in ISO 8601 format. Null if the backup's partitions do not
    * reflect a single point in time.

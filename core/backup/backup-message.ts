@@ -19,10 +19,12 @@ import {
   stringEnum,
   type CodecValue,
 } from '../protocol/wire/wire.js';
+import { cutPositionsCodec } from './consistent-cut-message.js';
 
 const partitionsMax = 65_536;
 const filesMax = 1_000_000;
 const partitions = list(partitionNumberCodec, partitionsMax);
+const positions = list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec }), partitionsMax);
 /** The fields that locate the files of a backup or log archive session. */
 export const targetLocationFields = {
   /** ID of the backup or log archiving session. A new controller starts a new session. */
@@ -44,6 +46,7 @@ const file = struct({
   rows: safeIntegerCodec,
   seq: safeIntegerCodec,
 });
+const files = list(file, filesMax);
 
 /** Command to back up the listed partitions: their current rows, and every log entry committed afterwards. */
 const archive = struct({ ...targetLocationFields, id, partitions });
@@ -51,11 +54,7 @@ const archive = struct({ ...targetLocationFields, id, partitions });
  * Command to complete the backup of each listed partition by storing its committed log entries up to position
  * `seq`. The worker's replica may not have reached `seq` yet. 0 means the replica's current position.
  */
-const finish = struct({
-  run: identifierCodec,
-  round: u32,
-  items: list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec }), partitionsMax),
-});
+const finish = struct({ run: identifierCodec, round: u32, items: positions });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
 const publish = struct({ ...targetLocationFields, id, manifest: bytes(messageBytesMax) });
 /** Command that ends the backup session. The worker discards its state for that session. */
@@ -94,46 +93,32 @@ export type BackupCommand = CodecValue<typeof backupCommandCodec>;
 export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCommand, { type: T }>;
 
 /** Reports that all rows of a partition are written, and lists the files that contain them. */
-const archived = struct({
-  run: identifierCodec,
-  partition: partitionNumberCodec,
-  files: list(file, filesMax),
-});
+const archived = struct({ run: identifierCodec, partition: partitionNumberCodec, files });
 /** Reports that these partitions failed and must be read again, by this worker or another. */
 const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 /**
  * Response to the `finish` command. It lists the last backed-up log position of each partition, and the files
  * that contain the log entries.
  */
-const finished = struct({
-  run: identifierCodec,
-  round: u32,
-  items: list(
-    struct({ partition: partitionNumberCodec, epoch: safeIntegerCodec, seq: safeIntegerCodec }),
-    partitionsMax,
-  ),
-  files: list(file, filesMax),
-});
+const finished = struct({ run: identifierCodec, round: u32, items: cutPositionsCodec, files });
 /** Response to `publish`. `reason` explains why the manifest was not written, and is '' on success. */
 const published = struct({ run: identifierCodec, reason: ascii(512) });
+const summary = struct({
+  id,
+  outcome: stringEnum(['good', 'partial']),
+  begunAtMs: timeCodec,
+  endedAtMs: timeCodec,
+  keepUntilMs: timeCodec,
+  markMs: optional(timeCodec),
+  bytes: safeIntegerCodec,
+});
 /**
  * Response to `survey` and `prune`: the latest backups. `reason` explains a failure, and is '' on success.
  */
 const surveyed = struct({
   run: identifierCodec,
   reason: ascii(512),
-  backups: list(
-    struct({
-      id,
-      outcome: stringEnum(['good', 'partial']),
-      begunAtMs: timeCodec,
-      endedAtMs: timeCodec,
-      keepUntilMs: timeCodec,
-      markMs: optional(timeCodec),
-      bytes: safeIntegerCodec,
-    }),
-    10_000,
-  ),
+  backups: list(summary, 10_000),
   /** IDs of the backups that this command has expired, by removing their manifests. */
   expired: list(id, 10_000),
 });
@@ -141,7 +126,7 @@ const surveyed = struct({
 export const backupReportCodec = taggedUnion({ archived, lost, finished, published, surveyed });
 export type BackupReport = CodecValue<typeof backupReportCodec>;
 export type BackupReportOf<T extends BackupReport['type']> = Extract<BackupReport, { type: T }>;
-export type BackupSummary = BackupReportOf<'surveyed'>['backups'][number];
+export type BackupSummary = CodecValue<typeof summary>;
 
 const reasonMax = 512;
 

@@ -35,6 +35,8 @@ export interface ConsistentCutDependencies {
 
 export type ConsistentCutOutcome = 'waiting' | ConsistentCut | { refused: string };
 
+type Positions = readonly ConsistentCutPosition[];
+
 interface Attempt {
   requestId: number;
   startedAt: number;
@@ -42,7 +44,7 @@ interface Attempt {
   /** Primaries that have not yet responded to the latest request. */
   pending: Set<WorkerId>;
   /** Positions from each primary's first response. */
-  positions: Map<WorkerId, readonly ConsistentCutPosition[]>;
+  positions: Map<WorkerId, Positions>;
   partitionCount: number;
   /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
   resumed: { at: number; wallMs: number } | null;
@@ -109,16 +111,13 @@ export class ConsistentCutCoordinator {
     if (silent !== undefined) return this.fail(`${silent} has not sent a heartbeat`, now);
     this.requestId += 1;
     const { requestId } = this;
-    const { partitionCount } = record;
-    const pending = new Set(primaries);
-    const positions = new Map<WorkerId, ConsistentCutPosition[]>();
     this.attempt = {
       requestId,
       startedAt: now,
       primaries,
-      pending,
-      positions,
-      partitionCount,
+      pending: new Set(primaries),
+      positions: new Map(),
+      partitionCount: record.partitionCount,
       resumed: null,
     };
     const { holdMs } = this;
@@ -186,10 +185,7 @@ function firstPending({ pending }: Attempt): string {
   return [...pending][0] ?? 'a worker';
 }
 
-function samePositions(
-  one: readonly ConsistentCutPosition[],
-  other: readonly ConsistentCutPosition[],
-): boolean {
+function samePositions(one: Positions, other: Positions): boolean {
   if (one.length !== other.length) return false;
   return one.every(({ partition, epoch, seq }, at) => {
     const same = other[at];

@@ -4,17 +4,11 @@
  * `hold` pauses the sequencing of new writes and requests the positions of all partitions that the worker
  * leads. `resume` resumes writes and requests confirmation of those positions.
  */
-import {
-  ascii,
-  list,
-  safeIntegerCodec,
-  struct,
-  u16,
-  stringEnum,
-  type CodecValue,
-} from '../protocol/wire/wire.js';
+import { partitionListCodec } from '../protocol/wire/message-fields.js';
+import { ascii, safeIntegerCodec, struct, u16, stringEnum, type CodecValue } from '../protocol/wire/wire.js';
 
-const partitionsMax = 65_536;
+/** Codec for a list of partitions, each with the epoch and sequence number of a log position. */
+export const cutPositionsCodec = partitionListCodec({ epoch: safeIntegerCodec, seq: safeIntegerCodec });
 
 export const consistentCutRequestCodec = struct({
   requestId: safeIntegerCodec,
@@ -36,7 +30,7 @@ export const consistentCutReportCodec = struct({
    * Log positions of the partitions that the worker leads. The responses to the pause request and to the
    * resume request must contain the same positions.
    */
-  positions: list(struct({ partition: u16, epoch: safeIntegerCodec, seq: safeIntegerCodec }), partitionsMax),
+  positions: cutPositionsCodec,
 });
 
 export type ConsistentCutRequest = CodecValue<typeof consistentCutRequestCodec>;

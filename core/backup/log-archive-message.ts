@@ -32,6 +32,7 @@ const location = {
 };
 const partitions = list(partitionNumberCodec, partitionsMax);
 const positions = list(struct({ partition: partitionNumberCodec, seq: safeIntegerCodec }), partitionsMax);
+const startPosition = struct({ partition: partitionNumberCodec, seq: safeIntegerCodec, takesGap: boolean });
 
 /**
  * Command with which a new controller takes over log archiving. The worker stores the entries that it
@@ -44,13 +45,7 @@ const gather = struct(location);
  * A worker that has already compacted those entries rejects the partition. If `takesGap` is set, no other
  * replica has them either, and the worker continues after the gap instead.
  */
-const follow = struct({
-  ...location,
-  items: list(
-    struct({ partition: partitionNumberCodec, seq: safeIntegerCodec, takesGap: boolean }),
-    partitionsMax,
-  ),
-});
+const follow = struct({ ...location, items: list(startPosition, partitionsMax) });
 /**
  * Command to close and store the log file being written, as soon as it contains each listed partition up to
  * position `seq`. If `items` is empty, the file is stored immediately.

@@ -125,11 +125,8 @@ export function lastRecoveryPointBefore(
 ): RecoveryPointRef | null {
   const started = listRecoveryWindows(backups, logRanges).filter(({ fromMs }) => fromMs <= atMs);
   if (started.length === 0) return null;
-  return findRecoveryPointAtTime(
-    backups,
-    logRanges,
-    Math.max(...started.map(({ toMs }) => Math.min(toMs, atMs))),
-  );
+  const latestMs = Math.max(...started.map(({ toMs }) => Math.min(toMs, atMs)));
+  return findRecoveryPointAtTime(backups, logRanges, latestMs);
 }
 
 function rollForward(backup: StoredBackup, restorePoint: RestorePointFile | undefined): RecoveryPointRef {

@@ -146,9 +146,8 @@ function selectScopeByName(timelines: Timeline[], name: string): CandidateTimeli
       ...unreadable.filter(({ directory }) => directory.endsWith(name)),
     ])
     .map(({ directory }) => directory);
-  return requestError(
-    `Several backups are named ${name}. Select one with --backup: ${directories.join(', ')}.`,
-  );
+  const problem = `Several backups are named ${name}.`;
+  return requestError(`${problem} Select one with --backup: ${directories.join(', ')}.`);
 }
 
 /** Returns the readable backups of these timelines, newest first. */

@@ -33,14 +33,10 @@ export type ProbeOutcome = 'answered' | 'refused' | 'silent';
  * A worker that should be part of the cluster, according to the local configuration or to the StatefulSet and
  * its pods.
  */
-export interface ExpectedWorker {
+export interface ExpectedWorker extends Omit<RingMember, 'state'> {
   id: WorkerId;
-  host: string;
-  peerPort: number;
-  clientPort: number;
   /** Whether clients must use TLS to connect to the worker. */
   isSecure?: boolean;
-  zone: string;
   /**
    * Whether the worker's pod is ready, or null if the platform does not report readiness. The failure
    * detector probes a worker that is not ready, but never declares it dead for that reason alone.

@@ -11,6 +11,7 @@
  */
 import { assert } from '../../assert.js';
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
+import type { PeerBootRecord } from '../../protocol/messages/log-writer-command.js';
 import {
   fenceQuorumSize,
   isDataLossConfirmed,
@@ -24,11 +25,7 @@ type Fenced = WorkerReportOf<'fenced'>;
 type FencedItem = Fenced['items'][number];
 
 /** One voter's response to a fence request for one partition. It reports the voter's log position. */
-export interface FenceResponse extends Omit<FencedItem, 'partition'> {
-  id: WorkerId;
-  storeId: string;
-  bootCount: number;
-  runId: string;
+export interface FenceResponse extends Omit<FencedItem, 'partition'>, PeerBootRecord {
   peerRuns: Fenced['peerRuns'];
 }
 

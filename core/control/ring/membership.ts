@@ -30,13 +30,8 @@ export function workerAddresses(
 }
 
 function sameMember(a: RingMember | undefined, b: RingMember): boolean {
-  return (
-    a?.host === b.host &&
-    a.peerPort === b.peerPort &&
-    a.clientPort === b.clientPort &&
-    a.zone === b.zone &&
-    a.state === b.state
-  );
+  const fields = ['host', 'peerPort', 'clientPort', 'zone', 'state'] as const;
+  return fields.every((field) => a?.[field] === b[field]);
 }
 
 /** Returns whether the ring has the current address of every expected worker. */

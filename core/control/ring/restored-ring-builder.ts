@@ -86,10 +86,7 @@ export class RestoredRingBuilder {
       return wait(`${namesOf(unreported)} to report their replicas`);
     this.sendRequests(expected, now);
     const responses = expected.flatMap((worker) => this.responseOf(worker) ?? []);
-    const failures = expected.map((worker) => ({
-      id: worker.id,
-      text: this.responseOf(worker)?.failed ?? '',
-    }));
+    const failures = expected.map((one) => ({ id: one.id, text: this.responseOf(one)?.failed ?? '' }));
     const failure =
       failures.find(({ text }) => isPermanentRestoreFailure(text)) ??
       failures.find(({ text }) => text !== '');
@@ -116,12 +113,8 @@ export class RestoredRingBuilder {
     const { requestId, wanted } = this;
     for (const { id } of workers) {
       const order = this.plan?.commands.get(id) ?? null;
-      this.emit({
-        type: 'send',
-        worker: id,
-        via: null,
-        request: { type: 'restore', requestId, wanted, order },
-      });
+      const request = { type: 'restore', requestId, wanted, order } as const;
+      this.emit({ type: 'send', worker: id, via: null, request });
     }
   }
 

@@ -41,11 +41,8 @@ export function findRingRecoveryDataLoss(
   if (unreachable.length + replaced.length + foreign.length < missing.length) return null;
   if (!unreachable.every((id) => isGone(id, input))) return null;
   const partitions = uncertain.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
-  const code = dataLossConfirmationToken(
-    input.workers,
-    partitions,
-    `${ring.version} ${[...missing].sort().join()}`,
-  );
+  const ringState = `${ring.version} ${[...missing].sort().join()}`;
+  const code = dataLossConfirmationToken(input.workers, partitions, ringState);
   return { code, partitions, unreachable, replaced, stale: [], foreign };
 }
 

@@ -15,9 +15,7 @@ export const reconfigurationKinds: readonly ReconfigurationKind[] = ['first', 'f
 const maxEndedBoots = 1_024;
 const msPerSecond = 1_000;
 
-interface EndedBoot {
-  storeId: string;
-  bootCount: number;
+interface EndedBoot extends Pick<WorkerRecord, 'storeId' | 'bootCount'> {
   at: number;
 }
 

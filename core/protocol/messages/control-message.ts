@@ -42,6 +42,10 @@ import {
 export const maxReportedQuarantinedStores = 64;
 const identityFields = { id: identifierCodec, storeId: identifierCodec };
 const identity = struct(identityFields);
+/** Fields that address a request to one boot (process start) of a local store. */
+const addressedBoot = { storeId: identifierCodec, runId: identifierCodec };
+/** Fields that identify the local store and the boot from which a report comes. */
+const reportingBoot = { storeId: identifierCodec, bootCount: safeIntegerCodec };
 
 /** Codec for the ring configuration. */
 export const ringRecordCodec = struct({
@@ -126,8 +130,7 @@ const reportAll = struct({});
  * not rolled back or taken from another cluster.
  */
 const compared = struct({
-  storeId: identifierCodec,
-  runId: identifierCodec,
+  ...addressedBoot,
   /** Why the local store may not vote, or '' if it may. */
   distrustReason: ascii(256),
   /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
@@ -139,23 +142,19 @@ const compared = struct({
  * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
  * partition has an in-sync quorum without it.
  */
-const quarantine = struct({ storeId: identifierCodec, runId: identifierCodec, reason: ascii(256) });
+const quarantine = struct({ ...addressedBoot, reason: ascii(256) });
 /**
  * Controller command to delete a worker's replicas of the listed partitions. It is sent only after the
  * configuration of `epoch` has removed the replica and has an in-sync quorum. The worker ignores an item
  * until it has received that configuration.
  */
-const remove = struct({
-  storeId: identifierCodec,
-  runId: identifierCodec,
-  items: partitionListCodec({ epoch: safeIntegerCodec }),
-});
+const remove = struct({ ...addressedBoot, items: partitionListCodec({ epoch: safeIntegerCodec }) });
 
 /**
  * Commands the worker to delete the quarantined files with this number. Sent only when the disk is low on
  * space and every partition has an in-sync quorum on other workers.
  */
-const deleteQuarantined = struct({ storeId: identifierCodec, runId: identifierCodec, number: u32 });
+const deleteQuarantined = struct({ ...addressedBoot, number: u32 });
 
 /**
  * Controller command that makes workers trust the listed disks again although they were rolled back. Each
@@ -301,8 +300,7 @@ const fenced = struct({
 const leading = struct({
   requestId: safeIntegerCodec,
   epoch: safeIntegerCodec,
-  storeId: identifierCodec,
-  bootCount: safeIntegerCodec,
+  ...reportingBoot,
   items: partitionListCodec({
     /**
      * Why this replica cannot lead, or '' if it can. After a rejection, the controller must select a leader
@@ -328,7 +326,7 @@ const writesPaused = struct({
   items: partitionListCodec({ epoch: safeIntegerCodec, lastSeq: safeIntegerCodec, refused: ascii(128) }),
 });
 
-const probed = struct({ nonce: safeIntegerCodec, storeId: identifierCodec, bootCount: safeIntegerCodec });
+const probed = struct({ nonce: safeIntegerCodec, ...reportingBoot });
 const ringReply = struct({
   requestId: safeIntegerCodec,
   storeId: identifierCodec,
@@ -337,12 +335,7 @@ const ringReply = struct({
 });
 
 /** Reports the version of the worker's access policy. */
-const access = struct({
-  storeId: identifierCodec,
-  bootCount: safeIntegerCodec,
-  version: safeIntegerCodec,
-  hash: ascii(64),
-});
+const access = struct({ ...reportingBoot, version: safeIntegerCodec, hash: ascii(64) });
 
 /**
  * Worker report that lists the kinds of configuration (such as the access policy) that it has rejected. Sent
@@ -350,8 +343,7 @@ const access = struct({
  * because the controller's status is public.
  */
 const configuration = struct({
-  storeId: identifierCodec,
-  bootCount: safeIntegerCodec,
+  ...reportingBoot,
   rejected: list(stringEnum(configurationKinds), configurationKinds.length),
 });
 

@@ -118,10 +118,9 @@ export const appendAckCodec: Codec<PeerMessageOf<'ack'>> = {
 /** Size of the request ID, partition and epoch at the start of a forwarded read or write. */
 const forwardHeadBytes = 8 + 2 + 8;
 
-function writeForwardHead(
-  writer: Writer,
-  { id, partition, epoch }: { id: number; partition: number; epoch: number },
-): void {
+type ForwardHead = Pick<PeerMessageOf<'forwardRead'>, 'id' | 'partition' | 'epoch'>;
+
+function writeForwardHead(writer: Writer, { id, partition, epoch }: ForwardHead): void {
   const view = writer.reserve(forwardHeadBytes);
   writeSafeInteger(view, writer.at, id);
   writePartitionNumber(view, writer.at + 8, partition);

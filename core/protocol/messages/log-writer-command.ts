@@ -3,7 +3,7 @@
  * transaction, and checks promise, epoch and contiguity inside the transaction. A successful result means
  * that the command and all earlier ones are durable.
  */
-import type { LocalStoreId, WorkerId } from '../../ring/ring-record.js';
+import type { LocalStoreId, ReplicaIdentity } from '../../ring/ring-record.js';
 import type { Entry } from '../wire/log-entry.js';
 
 /** The first log position of an epoch. Lists are ordered by epoch, and `firstSeq` never decreases. */
@@ -13,9 +13,7 @@ export interface EpochStart {
 }
 
 /** The latest boot that this worker has seen for one local store of a peer. */
-export interface PeerBootRecord {
-  id: WorkerId;
-  storeId: LocalStoreId;
+export interface PeerBootRecord extends ReplicaIdentity {
   bootCount: number;
   /** Random ID of the boot. A stale disk shows up as a known boot count with a different ID. */
   runId: string;
@@ -30,9 +28,7 @@ export interface BootRecord {
 }
 
 /** The log position that a peer's local store has acknowledged as durable. */
-export interface AcknowledgedPosition {
-  id: WorkerId;
-  storeId: LocalStoreId;
+export interface AcknowledgedPosition extends ReplicaIdentity {
   epoch: number;
   seq: number;
 }

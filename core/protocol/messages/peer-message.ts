@@ -183,28 +183,17 @@ const forwardRead = struct({
 });
 
 const notApplied = { reason: notAppliedReasonCodec, detail: detailTextCodec };
-const writeReply = struct({
-  id: safeIntegerCodec,
-  result: writeResultCodec,
-  version: optionalVersionCodec,
-  created: boolean,
+const writeReplyHead = { id: safeIntegerCodec, result: writeResultCodec, version: optionalVersionCodec };
+const writeReplyTail = {
   replayed: boolean,
   acks: u16,
   /** The responder's ring version. A requester with an older ring waits for this version. */
   ringVersion: safeIntegerCodec,
   ...notApplied,
-});
+};
+const writeReply = struct({ ...writeReplyHead, created: boolean, ...writeReplyTail });
 /** The response to a forwarded transaction. `body` is its encoded result. */
-const transactionReply = struct({
-  id: safeIntegerCodec,
-  result: writeResultCodec,
-  version: optionalVersionCodec,
-  replayed: boolean,
-  acks: u16,
-  ringVersion: safeIntegerCodec,
-  ...notApplied,
-  body: entryBytesCodec,
-});
+const transactionReply = struct({ ...writeReplyHead, ...writeReplyTail, body: entryBytesCodec });
 const readReply = struct({
   id: safeIntegerCodec,
   result: readResultCodec,

@@ -12,7 +12,7 @@ import {
   shortTextCodec,
 } from '../wire/message-fields.js';
 import { prefixUpperBound, rangeBoundAfterKey, type KeyRange } from '../model/key-range.js';
-import type { Consistency, NotAppliedOutcome, Version } from '../model/operation.js';
+import type { Consistency, NotAppliedOutcome } from '../model/operation.js';
 import {
   boolean,
   bytes,
@@ -52,13 +52,7 @@ export interface PartitionRangeRead {
  * One row of a key listing. It is either a key or, if `version` is null, a common prefix that represents a
  * group of keys, like a directory.
  */
-export interface RangeRow {
-  key: Uint8Array;
-  version: Version | null;
-  contentType: string;
-  /** The key's value. Empty unless values were requested. */
-  value: Uint8Array;
-}
+export type RangeRow = CodecValue<typeof rowCodec>;
 
 /**
  * One page of a range read, with its rows in order. `next` is the key at which the read resumes, or null if
@@ -116,6 +110,13 @@ export const maxRangeBoundBytes = 1_025;
 export const maxDelimiterBytes = 255;
 const boundCodec = bytes(maxRangeBoundBytes);
 const rowsMax = 65_536;
+const rowCodec = struct({
+  key: boundCodec,
+  version: optionalVersionCodec,
+  contentType: shortTextCodec,
+  /** The key's value. Empty unless values were requested. */
+  value: entryBytesCodec,
+});
 
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeRequestCodec = struct({
@@ -135,15 +136,7 @@ export const rangeRequestCodec = struct({
 export type RangeRequest = CodecValue<typeof rangeRequestCodec>;
 
 export const rangeResponseCodec = struct({
-  rows: list(
-    struct({
-      key: boundCodec,
-      version: optionalVersionCodec,
-      contentType: shortTextCodec,
-      value: entryBytesCodec,
-    }),
-    rowsMax,
-  ),
+  rows: list(rowCodec, rowsMax),
   count: safeIntegerCodec,
   next: optional(boundCodec),
   /** Partitions that could not be read and are missing from the result. */
