@@ -42,12 +42,8 @@ export function writeJson(value: object): Promise<void> {
 }
 
 /** Writes a command's result to stdout: `json` with `--output json`, and `text` otherwise. */
-export function writeResult(
-  { output }: { output: 'text' | 'json' },
-  json: object,
-  text: string,
-): Promise<void> {
-  return output === 'json' ? writeJson(json) : writeData(text);
+export function writeResult(options: { output: 'text' | 'json' }, json: object, text: string): Promise<void> {
+  return options.output === 'json' ? writeJson(json) : writeData(text);
 }
 
 /** Prints a message for the user to stderr. */

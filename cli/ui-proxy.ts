@@ -159,12 +159,8 @@ export class UiProxy {
     response.on('close', () => disconnect.abort());
     const { method = 'GET', url = '/' } = request;
     const hasBody = method !== 'GET' && method !== 'HEAD';
-    const init = {
-      ...uncachedGetInit,
-      method,
-      headers: selectHeaders(request, token),
-      signal: disconnect.signal,
-    };
+    const requestHeaders = selectHeaders(request, token);
+    const init = { ...uncachedGetInit, method, headers: requestHeaders, signal: disconnect.signal };
     for (const server of servers) {
       let upstream: Response;
       try {

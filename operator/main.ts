@@ -311,9 +311,8 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('release the Lease', finalRestorePointTimeoutMs + 2 * stepTimeoutMs, () =>
-    operator.stop(),
-  );
+  const stopTimeoutMs = finalRestorePointTimeoutMs + 2 * stepTimeoutMs;
+  shutdown.addStep('release the Lease', stopTimeoutMs, () => operator.stop());
   shutDownOnSignals(shutdown, server);
 }
 

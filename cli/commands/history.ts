@@ -89,6 +89,7 @@ async function undoWithArchive(key: string, options: UndoCommandOptions): Promis
 /** Registers `history` and `undo`. */
 export function addHistoryCommands(program: Command, action: CommandActionFactory): void {
   const archiveHelp = 'backup target from whose log archive compacted versions are read';
+  const ttlHelp = 'time to live of the restored value (default: keep the current one)';
   program
     .command('history')
     .description('list the versions of a key, latest first')
@@ -101,11 +102,7 @@ export function addHistoryCommands(program: Command, action: CommandActionFactor
     .description('revert the latest write or deletion of a key')
     .argument('<KEY>', sharedHelpTexts.key)
     .option('--to <VERSION>', 'version to restore, as listed by `history` (default: the previous one)')
-    .option(
-      '--ttl <TIME>',
-      'time to live of the restored value (default: keep the current one)',
-      parseDuration,
-    )
+    .option('--ttl <TIME>', ttlHelp, parseDuration)
     .addOption(new Option('--owner <KEY>', 'owner key of the restored value').conflicts('ttl'))
     .option('--archive <TARGET>', archiveHelp)
     .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)

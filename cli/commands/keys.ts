@@ -118,6 +118,7 @@ export function addKeyCommands(program: Command, action: CommandActionFactory): 
   const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
   const atVersionHelp = 'print the value of this version, as listed by `history` (default: the latest)';
   const ownerHelp = 'delete the key when this owner key expires or is deleted; both need the same {tag}';
+  const ttlHelp = 'time to live, such as 30m; "keep" preserves the current expiry time (default: no expiry)';
   program
     .command('get')
     .description('print the value of a key, byte for byte')
@@ -132,11 +133,7 @@ export function addKeyCommands(program: Command, action: CommandActionFactory): 
     .argument('[VALUE]', sharedHelpTexts.value)
     .addOption(new Option('--if-absent', 'succeed only if the key does not exist').conflicts('ifMatch'))
     .option('--if-match <VERSION>', ifMatchHelp)
-    .option(
-      '--ttl <TIME>',
-      'time to live, such as 30m; "keep" preserves the current expiry time (default: no expiry)',
-      (text) => (text === 'keep' ? text : parseDuration(text)),
-    )
+    .option('--ttl <TIME>', ttlHelp, (text) => (text === 'keep' ? text : parseDuration(text)))
     .addOption(new Option('--owner <KEY>', ownerHelp).conflicts('ttl'))
     .option('--content-type <TYPE>', sharedHelpTexts.contentType)
     .action(action('write', put));

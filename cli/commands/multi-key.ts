@@ -75,6 +75,7 @@ function parseJsonObject(source: string, file: string): object {
 
 /** Registers `ls`, `incr` and `txn`. */
 export function addMultiKeyCommands(program: Command, action: CommandActionFactory): void {
+  const ttlHelp = 'time to live if the counter is created, such as 60s (default: no expiry)';
   program
     .command('ls')
     .alias('keys')
@@ -91,11 +92,7 @@ export function addMultiKeyCommands(program: Command, action: CommandActionFacto
     .argument('[BY]', 'integer to add; put -- before a negative one', parseSignedInteger, 1)
     .option('--min <N>', 'fail if the result would be less than N', parseSignedInteger)
     .option('--max <N>', 'fail if the result would be greater than N', parseSignedInteger)
-    .option(
-      '--ttl <TIME>',
-      'time to live if the counter is created, such as 60s (default: no expiry)',
-      parseDuration,
-    )
+    .option('--ttl <TIME>', ttlHelp, parseDuration)
     .action(action('write', incr));
   program
     .command('txn')

@@ -35,17 +35,16 @@ const queueHelp = 'key prefix of the queue; must contain a {tag}, as in {jobs}/'
 
 /** Registers the queue commands. */
 export function addQueueCommands(program: Command, action: CommandActionFactory): void {
+  const delayHelp = 'time before the job can be claimed, such as 10m (default: none)';
+  const maxAttemptsHelp = 'attempts before a job is dead-lettered; 0 for no limit (default: 5)';
+  const retryAfterHelp = 'delay before the first retry; doubles each time (default: 1s)';
   program
     .command('enqueue')
     .description('add a job to the end of a queue, and print its key')
     .argument('<QUEUE>', queueHelp)
     .argument('[VALUE]', sharedHelpTexts.value)
     .option('--content-type <TYPE>', sharedHelpTexts.contentType)
-    .option(
-      '--delay <TIME>',
-      'time before the job can be claimed, such as 10m (default: none)',
-      parseDuration,
-    )
+    .option('--delay <TIME>', delayHelp, parseDuration)
     .action(action('write', enqueue));
   program
     .command('consume')
@@ -58,16 +57,8 @@ export function addQueueCommands(program: Command, action: CommandActionFactory)
     .addOption(
       createDurationOption('--ttl <TIME>', 'time until a job is delivered again if this host dies', '30s'),
     )
-    .option(
-      '--max-attempts <N>',
-      'attempts before a job is dead-lettered; 0 for no limit (default: 5)',
-      createIntegerParser(999_999),
-    )
-    .option(
-      '--retry-after <TIME>',
-      'delay before the first retry; doubles each time (default: 1s)',
-      parseDuration,
-    )
+    .option('--max-attempts <N>', maxAttemptsHelp, createIntegerParser(999_999))
+    .option('--retry-after <TIME>', retryAfterHelp, parseDuration)
     .option('--max-retry-after <TIME>', 'maximum delay before a retry (default: 15m)', parseDuration)
     .option('--until-empty', 'exit when no jobs are left; the exit code is 1 if jobs failed')
     .action(action('write', consume));
@@ -124,12 +115,11 @@ async function consume(
     const { key, value, version, attempt, signal, remainingMs } = job;
     const environment = { KVORUM_KEY: key, KVORUM_VERSION: version, KVORUM_ATTEMPT: String(attempt) };
     const lease = { signal, remainingMs, ttlMs: options.ttl };
-    const exit = await runSubprocess(command, { environment, lease, input: value }).catch(
-      (error: unknown) => {
-        if (!(error instanceof UsageError)) throw error;
-        fatal = error;
-      },
-    );
+    const running = runSubprocess(command, { environment, lease, input: value });
+    const exit = await running.catch((error: unknown) => {
+      if (!(error instanceof UsageError)) throw error;
+      fatal = error;
+    });
     if (exit === undefined) return releaseAndStop(job);
     started += 1;
     receivedSignal = exit.receivedSignal;

@@ -140,6 +140,7 @@ To restore a whole backup into a new local cluster:
 
 /** Registers `restore`. With `--data-dir`, `main.ts` passes the command to the launcher instead. */
 export function addRestoreCommand(program: Command, action: CommandActionFactory): void {
+  const atHelp = 'point in time to restore, such as 2026-12-18T02:45Z (default: the latest backup)';
   program
     .command('restore')
     .description('restore keys from a backup; with --data-dir, restore a whole cluster')
@@ -154,11 +155,7 @@ export function addRestoreCommand(program: Command, action: CommandActionFactory
         .choices(['skip', 'overwrite'])
         .default('skip'),
     )
-    .option(
-      '--at <TIMESTAMP>',
-      'point in time to restore, such as 2026-12-18T02:45Z (default: the latest backup)',
-      parseTimestamp,
-    )
+    .option('--at <TIMESTAMP>', atHelp, parseTimestamp)
     .option('--backup <NAME>', 'backup to restore from, such as 2026-12-18T03-17-02Z')
     .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .option('--backup-identity <FILE>', sharedHelpTexts.backupIdentity)

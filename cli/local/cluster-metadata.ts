@@ -51,11 +51,8 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
   }
   const { workers } = requested;
   const chosen = explicitFactor(requested.replicationFactor, found);
-  const replicationFactor = desiredReplicationFactor({
-    chosen,
-    workers,
-    before: before?.replicationFactor ?? 0,
-  });
+  const previousFactor = before?.replicationFactor ?? 0;
+  const replicationFactor = desiredReplicationFactor({ chosen, workers, before: previousFactor });
   if (replicationFactor > workers) {
     const origin =
       (requested.replicationFactor ?? 0) > 0

@@ -89,13 +89,8 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
  */
 function toBackupJson(backup: (BackupProgress | BackupSummary) & { archived?: number }): object {
   const { begunAtMs, endedAtMs, markMs, archived, ...others } = backup;
-  return {
-    ...others,
-    startedAtMs: begunAtMs,
-    completedAtMs: endedAtMs,
-    recoveryPointMs: markMs,
-    partitionsCompleted: archived,
-  };
+  const times = { startedAtMs: begunAtMs, completedAtMs: endedAtMs, recoveryPointMs: markMs };
+  return { ...others, ...times, partitionsCompleted: archived };
 }
 
 /**

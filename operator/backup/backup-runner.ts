@@ -139,11 +139,8 @@ export class BackupRunner {
     this.location = locationOf(target);
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
-    this.run = new BackupStateMachine(
-      { ...destination, ...times, release, clusterId, life, cut, encryption },
-      record.partitionCount,
-      now,
-    );
+    const backup = { ...destination, ...times, release, clusterId, life, cut, encryption };
+    this.run = new BackupStateMachine(backup, record.partitionCount, now);
     this.options.log('backup started', { id, target: destination.target });
     this.tickedAt = -Infinity;
     return { id };
@@ -151,10 +148,8 @@ export class BackupRunner {
 
   private destinationOf(target: TargetSpec): { target: string; directory: string } {
     const { clusterId, deploymentId, view } = this.options;
-    return {
-      target: toAsciiJson(target),
-      directory: timelineDirectory(clusterId, view().life, deploymentId),
-    };
+    const directory = timelineDirectory(clusterId, view().life, deploymentId);
+    return { target: toAsciiJson(target), directory };
   }
 
   /**
@@ -173,12 +168,8 @@ export class BackupRunner {
     if (worker === undefined) return done(failedListing(run, 'no worker is available'));
     const times = { deadline: clock.now() + listTimeoutMs, startedAtMs: clock.wall() };
     this.listings.push({ run, worker, ...times, location: locationOf(target), done });
-    const command = {
-      run,
-      ...this.destinationOf(target),
-      wallMs: clock.wall(),
-      busy: this.current?.id ?? '',
-    };
+    const destination = this.destinationOf(target);
+    const command = { run, ...destination, wallMs: clock.wall(), busy: this.current?.id ?? '' };
     const logMs = this.configured?.keepMs ?? null;
     // Older workers ignore backup ownership and log gaps, so they must not delete anything.
     if (pruner === undefined) send(worker, { type: 'survey', ...command, keep: null, logMs: null });
@@ -255,11 +246,8 @@ export function availableWorkers({ workers }: ControllerStatusInput) {
  * Returns the ring configuration and worker states from which the replicas to back up are selected. Returns
  * null if the controller does not have that information yet.
  */
-export function toSourceSelectionInput({
-  record,
-  workers,
-  view,
-}: ControllerStatusInput): BackupSourceSelectionInput | null {
+export function toSourceSelectionInput(state: ControllerStatusInput): BackupSourceSelectionInput | null {
+  const { record, workers, view } = state;
   return record === null || view === null ? null : { record, workers };
 }
 

@@ -13,11 +13,9 @@ import {
 } from '../../core/backup/key-restore-message.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
-import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { randomId } from '../../platform/random.js';
-import type { Clock } from '../ports.js';
-import { availableWorkers } from './backup-runner.js';
+import { availableWorkers, type BackupRunnerOptions } from './backup-runner.js';
 
 /** A request to restore keys. */
 export interface KeyRestoreRequest {
@@ -52,9 +50,7 @@ export interface KeyRestoreProgress {
   kept: string[];
 }
 
-export interface KeyRestoreRunnerOptions {
-  clock: Clock;
-  view: () => ControllerStatusInput;
+export interface KeyRestoreRunnerOptions extends Pick<BackupRunnerOptions, 'clock' | 'view'> {
   send: (worker: WorkerId, command: KeyRestoreCommand) => void;
 }
 

@@ -127,10 +127,7 @@ export class ClusterReconciler {
       // written.
       (succeeded): ReconcileResult => (this.wasSuspended ? 'failed' : succeeded ? 'success' : 'requeue'),
       (error: unknown): ReconcileResult => {
-        this.options.warn('reconciliation failed', {
-          resources: 'kvorumclusters',
-          ...reconcileErrorFields(error),
-        });
+        this.options.warn('reconciliation failed', reconcileErrorFields('kvorumclusters', error));
         return 'failed';
       },
     );

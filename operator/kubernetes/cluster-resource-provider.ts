@@ -168,10 +168,9 @@ export class ClusterResourceProvider {
    * copy of spec fields that an outdated CRD removed.
    */
   private useWithoutRecord(object: ApiObject, problem: string): void {
+    const { revision } = this.options;
     const isKnown = this.record.uid === uidOf(object);
-    this.record = isKnown
-      ? updateLastCompleteSpec(this.record, object, this.options.revision)
-      : emptyLastCompleteSpec;
+    this.record = isKnown ? updateLastCompleteSpec(this.record, object, revision) : emptyLastCompleteSpec;
     [this.latest, this.readProblem] = [object, problem];
     this.options.refreshed();
   }
@@ -240,17 +239,12 @@ export class ClusterResourceProvider {
       return { problem: `ConfigMap ${this.name} cannot be read: ${describeApiFailure(response)}` };
     if (response.type !== 'done') return null;
     const { metadata, data } = response.body as ConfigMap;
-    return {
-      resourceVersion: metadata?.resourceVersion,
-      record: parseLastCompleteSpec(data?.[recordKey] ?? ''),
-    };
+    const record = parseLastCompleteSpec(data?.[recordKey] ?? '');
+    return { resourceVersion: metadata?.resourceVersion, record };
   }
 
-  private save(
-    record: LastCompleteSpec,
-    owner: ApiObject,
-    { resourceVersion }: Stored,
-  ): Promise<ApiResponse> {
+  private save(record: LastCompleteSpec, owner: ApiObject, stored: Stored): Promise<ApiResponse> {
+    const { resourceVersion } = stored;
     const { namespace, cluster } = this.options;
     const ownerReferences = [ownerReference({ name: cluster, uid: uidOf(owner) })];
     const labels = operatorLabels(cluster);

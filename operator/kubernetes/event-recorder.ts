@@ -47,14 +47,11 @@ export class EventRecorder {
     const { timers, identity } = this.options;
     this.count += 1;
     const { name, namespace, uid } = cluster;
+    const eventName = `${name}.${timers.wall().toString(16)}${this.count.toString(16)}`;
     this.queue.push({
       apiVersion: 'events.k8s.io/v1',
       kind: 'Event',
-      metadata: {
-        name: `${name}.${timers.wall().toString(16)}${this.count.toString(16)}`,
-        namespace,
-        labels: commonLabels(name, 'operator'),
-      },
+      metadata: { name: eventName, namespace, labels: commonLabels(name, 'operator') },
       eventTime: formatMicroTime(timers.wall()),
       type,
       reason,

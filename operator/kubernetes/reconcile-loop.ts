@@ -78,17 +78,14 @@ export class ReconcileLoop<Kind extends Resource> {
     try {
       await this.reconcile();
     } catch (error) {
-      warn('reconciliation failed', {
-        resources: [...this.watches.keys()].join(),
-        ...reconcileErrorFields(error),
-      });
+      warn('reconciliation failed', reconcileErrorFields([...this.watches.keys()].join(), error));
     } finally {
       this.isReconciling = false;
     }
   }
 }
 
-/** Returns the log fields for an unexpected exception that was caught in a reconciliation loop. */
-export function reconcileErrorFields(error: unknown): Record<string, string> {
-  return { error: error instanceof Error ? (error.stack ?? error.message) : String(error) };
+/** Returns the log fields for an unexpected exception that was caught while reconciling `resources`. */
+export function reconcileErrorFields(resources: string, error: unknown): Record<string, string> {
+  return { resources, error: error instanceof Error ? (error.stack ?? error.message) : String(error) };
 }

@@ -77,10 +77,8 @@ export class ServingCertificate {
       // Other errors come from input: a malformed Secret, or a name that a certificate cannot contain.
       const reason =
         error instanceof PermanentError ? error.message : `Invalid certificate: ${String(error)}`;
-      const problem = isNeeded ? reason : '';
-      if (problem !== this.problem && isNeeded)
-        this.options.warn('no usable serving certificate', { reason: problem });
-      this.problem = problem;
+      if (isNeeded && reason !== this.problem) this.options.warn('no usable serving certificate', { reason });
+      this.problem = isNeeded ? reason : '';
     }
     this.checkedAt = timers.now();
     this.checkedInputs = inputs;
@@ -135,13 +133,9 @@ export class ServingCertificate {
   /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
   private async issueWithCertManager(cluster: KvorumCluster): Promise<string> {
     const { tls } = clusterObjectNames(cluster.name);
-    const { namespace } = cluster;
-    const request = serverSideApplyRequest(
-      objectPath('certificates', namespace, tls),
-      certificateRequest(cluster),
-    );
-    const response = await this.options.transport.request(request);
-    requireSuccess(response, `Certificate ${tls}`);
+    const path = objectPath('certificates', cluster.namespace, tls);
+    const request = serverSideApplyRequest(path, certificateRequest(cluster));
+    requireSuccess(await this.options.transport.request(request), `Certificate ${tls}`);
     const stored = await this.read('secrets', tls);
 
     const cert = secretField(stored, fields.cert);

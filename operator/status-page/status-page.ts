@@ -35,12 +35,8 @@ export class StatusPage {
       },
     );
     this.activities = new ActivityPoller(fetchActivity, timers);
-    this.feed = new StatusSnapshotFeed({
-      streamId,
-      source: { ...source, events: () => this.events.all() },
-      activities: this.activities,
-      timers,
-    });
+    const feedSource = { ...source, events: () => this.events.all() };
+    this.feed = new StatusSnapshotFeed({ streamId, source: feedSource, activities: this.activities, timers });
     this.viewers = new SseClients({ feed: this.feed, timers });
   }
 

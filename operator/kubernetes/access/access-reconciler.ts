@@ -120,10 +120,7 @@ export class AccessReconciler {
     try {
       isDone = await this.publishPolicy();
     } catch (error) {
-      this.options.warn('reconciliation failed', {
-        resources: 'kvorumaccesses',
-        ...reconcileErrorFields(error),
-      });
+      this.options.warn('reconciliation failed', reconcileErrorFields('kvorumaccesses', error));
       // Retry at the idle interval.
       isDone = true;
     } finally {
@@ -210,9 +207,8 @@ export class AccessReconciler {
   private latestVersion(cluster: ClusterWithEffectiveSpec): Version {
     const uid = uidOf(cluster.object);
     const { version = 0, hash = '' } = statusOf(cluster);
-    return this.written.uid === uid && this.written.version >= version
-      ? this.written
-      : { uid, version, hash };
+    const { written } = this;
+    return written.uid === uid && written.version >= version ? written : { uid, version, hash };
   }
 
   /**

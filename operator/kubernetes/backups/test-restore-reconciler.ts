@@ -132,15 +132,11 @@ export class TestRestoreReconciler {
     const isSuccess = report.reason === '';
     const wallMs = timers.wall();
     const now = new Date(wallMs).toISOString();
-    const text = isSuccess
-      ? `restored and verified ${report.keys} keys in ${report.seconds} s`
-      : report.reason;
+    const summary = `restored and verified ${report.keys} keys in ${report.seconds} s`;
+    const text = isSuccess ? summary : report.reason;
     if (backup !== undefined && !(await this.setCondition(backup, isSuccess, text, wallMs))) return;
-    const result = {
-      lastTestTime: now,
-      testMessage: text,
-      ...(isSuccess && { lastSuccessfulTestTime: now }),
-    };
+    const success = isSuccess ? { lastSuccessfulTestTime: now } : {};
+    const result = { lastTestTime: now, testMessage: text, ...success };
     if (!(await this.patch('kvorumbackupschedules', schedule.name, result))) return;
     this.attemptedAtMs.set(schedule.name, wallMs);
     const message = `${backup?.name ?? id ?? 'a backup'}: ${text}`;

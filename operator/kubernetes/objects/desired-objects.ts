@@ -99,6 +99,8 @@ export interface StatefulSetInput {
 export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInput): DesiredObject {
   const names = clusterObjectNames(cluster.name);
   const claimLabels = input.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
+  const claimMetadata = { name: dataVolumeName, labels: claimLabels };
+  const claimSpec = volumeClaimSpec(input.volumeSize, input.volumeClass);
   return buildDesiredObject('statefulsets', workerMetadata(cluster, names.workers, veleroExcludeLabels), {
     replicas: input.replicas,
     serviceName: names.workers,
@@ -110,12 +112,7 @@ export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInp
     selector: { matchLabels: workerSelector(cluster.name) },
     template: desiredPod(cluster, input.restore),
     volumeClaimTemplates: [
-      {
-        apiVersion: 'v1',
-        kind: 'PersistentVolumeClaim',
-        metadata: { name: dataVolumeName, labels: claimLabels },
-        spec: volumeClaimSpec(input.volumeSize, input.volumeClass),
-      },
+      { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: claimMetadata, spec: claimSpec },
     ],
   });
 }

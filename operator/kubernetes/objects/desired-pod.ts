@@ -136,10 +136,7 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
   };
 }
 
-function container(
-  cluster: KvorumCluster,
-  { mounts, variables }: Omit<PodMounts, 'volumes'>,
-): Json<V1Container> {
+function container(cluster: KvorumCluster, extra: Omit<PodMounts, 'volumes'>): Json<V1Container> {
   const { spec } = cluster;
   const probe = (path: string, periodSeconds: number, timeoutSeconds: number, failureThreshold: number) => ({
     httpGet: { path, port: 'ops' },
@@ -152,7 +149,7 @@ function container(
     image: spec.image,
     imagePullPolicy: spec.imagePullPolicy,
     command: ['node', ...workerNodeOptions, 'dist/node/main.js'],
-    env: environment(cluster, variables),
+    env: environment(cluster, extra.variables),
     ports: [
       { name: 'http', containerPort: clientPort, protocol: 'TCP' },
       { name: 'peer', containerPort: peerPort, protocol: 'TCP' },
@@ -167,7 +164,7 @@ function container(
     volumeMounts: [
       { name: dataVolumeName, mountPath: dataDir },
       { name: 'tmp', mountPath: '/tmp' },
-      ...mounts,
+      ...extra.mounts,
     ],
   };
 }

@@ -123,11 +123,8 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
  * They need it only until the ring configuration exists. While the operator does not know whether it exists,
  * the pods keep their current access, because any change to the pod template restarts all of them.
  */
-export function planRestoreSourceAccess({
-  cluster,
-  statefulSet,
-  controller,
-}: ObservedState): RestoreSource | null {
+export function planRestoreSourceAccess(observation: ObservedState): RestoreSource | null {
+  const { cluster, statefulSet, controller } = observation;
   const { restore } = cluster.spec;
   if (restore === null || (controller !== null && controller.ring !== null)) return null;
   if (statefulSet === null || controller?.isRingAbsent === true) return restore;

@@ -36,13 +36,8 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
   const ready = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted);
   const { total, fullyReplicated, underReplicated, withoutQuorum, moving } =
     reportedPartitionCounts(controller);
-  const partitions = {
-    total: total || cluster.spec.partitions,
-    fullyReplicated,
-    underReplicated,
-    withoutQuorum,
-    moving,
-  };
+  const byState = { fullyReplicated, underReplicated, withoutQuorum, moving };
+  const partitions = { total: total || cluster.spec.partitions, ...byState };
   const observedGeneration = cluster.generation;
   return {
     observedGeneration,

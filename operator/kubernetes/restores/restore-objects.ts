@@ -87,6 +87,7 @@ export function parseRestoreProgress({ status }: KvorumRestore): KeyRestoreProgr
 const phases = { working: 'Running', waiting: 'Running', done: 'Done', failed: 'Failed' } as const;
 /** The status of the `Complete` condition in each phase. */
 const completion = { Running: 'Unknown', Done: 'True', Failed: 'False' };
+type RestorePhase = keyof typeof completion;
 
 export function buildRestoreStatus(
   { isDryRun, prefix, status: before }: KvorumRestore,
@@ -139,12 +140,7 @@ export function rejectedRestoreStatus(
   return { ...status, phase: 'Failed', message, completedAt: formatTime(wallMs), conditions };
 }
 
-function completeCondition(
-  before: RestoreStatus,
-  phase: keyof typeof completion,
-  message: string,
-  wallMs: number,
-) {
+function completeCondition(before: RestoreStatus, phase: RestorePhase, message: string, wallMs: number) {
   const status = completion[phase];
   const fields = { type: 'Complete', status, reason: phase, message, observedGeneration: 1 };
   return buildCondition(fields, before.conditions, wallMs);
