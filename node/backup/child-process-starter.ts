@@ -15,7 +15,12 @@ export interface BackupChildProcess<ToChild> {
   end(): void;
 }
 
-/** Starts a child process with typed messages. See {@link forkChildProcess} for the callbacks. */
+/**
+ * Starts a child process with typed messages.
+ *
+ * @param onMessage - Receives the child's messages.
+ * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
+ */
 export type ChildProcessStarter<ToChild, FromChild> = (
   onMessage: (message: FromChild) => void,
   onExit: (reason: string) => void,
@@ -41,50 +46,41 @@ const roleSettings: Record<ChildProcessRole, RoleSettings> = {
 };
 
 /**
- * Forks a child process with an IPC channel. The child runs until it is terminated or the worker exits.
- *
- * @param onMessage - Receives the child's messages.
- * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
+ * Returns a function that forks a child process with an IPC channel. The child runs until it is terminated or
+ * the worker exits.
  */
-export function forkChildProcess(
-  role: ChildProcessRole,
-  onMessage: (message: unknown) => void,
-  onExit: (reason: string) => void,
-): BackupChildProcess<object> {
-  const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
-  const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
-    execArgv,
-    serialization: 'advanced',
-    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-  });
-  if (isLowPriority) lowerProcessPriority(child.pid);
-  let isActive = true;
-  const reportExit = (reason: string) => {
-    if (!isActive) return;
-    isActive = false;
-    onExit(sanitizeFailureReason(reason));
-  };
-  child.on('message', (message) => {
-    if (isActive) onMessage(message);
-  });
-  child.on('error', (error) => reportExit(error.message));
-  child.on('exit', (code, signal) => reportExit(signal ?? `code ${code ?? 0}`));
-  return {
-    send(message) {
-      if (child.connected) child.send(message, () => undefined);
-    },
-    end() {
-      isActive = false;
-      child.kill(stopSignal);
-    },
-  };
-}
-
-/** Returns a {@link ChildProcessStarter} for a role whose child process sends messages of type `FromChild`. */
 export function createChildProcessStarter<FromChild>(
   role: ChildProcessRole,
 ): ChildProcessStarter<object, FromChild> {
-  return (onMessage, onExit) => forkChildProcess(role, (message) => onMessage(message as FromChild), onExit);
+  const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
+  return (onMessage, onExit) => {
+    const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
+      execArgv,
+      serialization: 'advanced',
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    });
+    if (isLowPriority) lowerProcessPriority(child.pid);
+    let isActive = true;
+    const reportExit = (reason: string) => {
+      if (!isActive) return;
+      isActive = false;
+      onExit(sanitizeFailureReason(reason));
+    };
+    child.on('message', (message) => {
+      if (isActive) onMessage(message as FromChild);
+    });
+    child.on('error', (error) => reportExit(error.message));
+    child.on('exit', (code, signal) => reportExit(signal ?? `code ${code ?? 0}`));
+    return {
+      send(message) {
+        if (child.connected) child.send(message, () => undefined);
+      },
+      end() {
+        isActive = false;
+        child.kill(stopSignal);
+      },
+    };
+  };
 }
 
 /**

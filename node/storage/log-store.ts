@@ -8,7 +8,6 @@
  */
 import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
-import type { Limits } from '../../core/limits.js';
 import type { Entry } from '../../core/protocol/wire/log-entry.js';
 import type {
   LogWriterCommand,
@@ -32,15 +31,14 @@ import type {
   LogWriterRequest,
 } from './log/log-messages.js';
 import { isEmptyLogTransaction, type LogTransactionRows } from './log/log-rows.js';
-import { busyTimeoutMs, type FileLockReason } from './lock-holders.js';
+import { busyTimeoutMs } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
-import type { StorageStats } from './storage-stats.js';
-import { StorageThread } from './storage-thread.js';
+import { StorageThread, type StoreFileOptions } from './storage-thread.js';
 import { recoverLocalStore, type WorkerBootIdentity } from './crash-recovery.js';
 import { TableFile } from './table/table-file.js';
 import type { StorePaths } from './local-store-directory.js';
 
-export interface LogStoreOptions {
+export interface LogStoreOptions extends StoreFileOptions {
   paths: StorePaths;
   clusterId: string;
   /**
@@ -48,12 +46,6 @@ export interface LogStoreOptions {
    * accepted.
    */
   boot?: WorkerBootIdentity;
-  limits: Limits;
-  stats: StorageStats;
-  /** Called when another process has locked the file. */
-  onLocked: (file: string, reason: FileLockReason) => void;
-  /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
-  onFailure: (error: Error) => void;
   /** Schedules `run` once, after the messages of this event loop iteration have been sent. */
   afterTurn: (run: () => void) => void;
   /** Target size of the WAL, in bytes. */

@@ -10,6 +10,19 @@ import {
   StorageError,
   describeError,
 } from './storage-error.js';
+import type { Limits } from '../../core/limits.js';
+import type { FileLockReason } from './lock-holders.js';
+import type { StorageStats } from './storage-stats.js';
+
+/** The options that the stores of the log file and the table file have in common. */
+export interface StoreFileOptions {
+  limits: Limits;
+  stats: StorageStats;
+  /** Called when another process has locked the file. */
+  onLocked: (file: string, reason: FileLockReason) => void;
+  /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
+  onFailure: (error: Error) => void;
+}
 
 /** The message with which any storage thread reports a fatal error. */
 export interface ThreadFailure {

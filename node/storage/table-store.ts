@@ -4,20 +4,13 @@
  */
 import Database from 'better-sqlite3';
 import { assert } from '../../core/assert.js';
-import type { Limits } from '../../core/limits.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { Row } from '../../core/protocol/model/operation.js';
+import type { ReceivedSnapshotChunk } from '../../core/replication/state/replica-effect.js';
 import type { AppliedPosition, IdempotencyRecord, KeyValueTable } from '../ports.js';
 import { packEntryGroups } from './entry-batch.js';
-import type { FileLockReason } from './lock-holders.js';
-import type { StorageStats } from './storage-stats.js';
-import { StorageThread } from './storage-thread.js';
-import type {
-  EntryBatchToApply,
-  ApplyOutcome,
-  StagedSnapshotChunk,
-  ChunkStagingOutcome,
-} from './table/table-file.js';
+import { StorageThread, type StoreFileOptions } from './storage-thread.js';
+import type { EntryBatchToApply, ApplyOutcome, ChunkStagingOutcome } from './table/table-file.js';
 import type { SnapshotChunk } from './table/partition-snapshot.js';
 import type {
   TableResult,
@@ -30,14 +23,8 @@ import { TableReader } from './table/table-reader.js';
 import { freePageBytes } from './table/table-vacuum.js';
 import { SharedReadTransaction } from './table/shared-read-transaction.js';
 
-export interface TableStoreOptions {
+export interface TableStoreOptions extends StoreFileOptions {
   path: string;
-  limits: Limits;
-  stats: StorageStats;
-  /** Called when another process has locked the file. */
-  onLocked: (file: string, reason: FileLockReason) => void;
-  /** Called once on a fatal error. No further callbacks follow, and the process must exit. */
-  onFailure: (error: Error) => void;
   /**
    * Called with a partition that has corrupt rows, or with null if the file's structure is corrupt. The same
    * corruption may be reported repeatedly.
@@ -184,7 +171,7 @@ export class TableStore implements KeyValueTable {
     this.thread.post({ type: 'closeSnapshot', handle });
   }
 
-  stage(partition: number, stage: StagedSnapshotChunk, done: (outcome: ChunkStagingOutcome) => void): void {
+  stage(partition: number, stage: ReceivedSnapshotChunk, done: (outcome: ChunkStagingOutcome) => void): void {
     const id = this.register('staged', ({ outcome }) => done(outcome));
     // Copy the rows, which may be a view into a larger frame that would otherwise be cloned entirely.
     const rows = stage.rows.slice();

@@ -7,7 +7,7 @@ import type {
   BackupKeyReadRequest,
 } from '../../../backup/read/backup-key-batch-reader.js';
 import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
-import { forkChildProcess } from '../child-process-starter.js';
+import { createChildProcessStarter } from '../child-process-starter.js';
 
 export type BackupKeyReaderRequest = { type: 'begin'; task: BackupKeyReadRequest } | { type: 'next' };
 
@@ -18,10 +18,11 @@ export type BackupKeyReaderResponse =
   /** Reading the backup failed. If `isTransient` is true, a retry may succeed. */
   | { type: 'failed'; reason: string; isTransient?: boolean };
 
+const startReader = createChildProcessStarter<BackupKeyReaderResponse>('key-reader');
+
 export class BackupKeyReader {
-  private readonly child = forkChildProcess(
-    'key-reader',
-    (message) => this.onResponse(message as BackupKeyReaderResponse),
+  private readonly child = startReader(
+    (message) => this.onResponse(message),
     (reason) => this.onExit(reason),
   );
   private onResponse: (response: BackupKeyReaderResponse) => void = () => undefined;

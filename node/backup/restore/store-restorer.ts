@@ -11,18 +11,14 @@ import {
   type RestoreCommand,
   type RestoreState,
 } from '../../../core/backup/restore-message.js';
-import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import { hostsAnyReplica, type RingRecord } from '../../../core/ring/ring-record.js';
 import type { Clock, BackupRestorer } from '../../ports.js';
 import type { RestoreLoaderTask, RestoreLoaderReport } from './loader.js';
 import { RestoreStagingDirectory } from './staging-directory.js';
-import { forkChildProcess, type BackupChildProcess } from '../child-process-starter.js';
+import { createChildProcessStarter, type BackupChildProcess } from '../child-process-starter.js';
 
-export interface RestorerOptions {
+export interface RestorerOptions extends Pick<RestoreLoaderTask, 'clusterId' | 'dataDir' | 'limits'> {
   worker: string;
-  clusterId: string;
-  dataDir: string;
-  limits: IdempotencyLimits;
   clock: Clock;
   /** Exits the worker process, so that it is restarted and then uses the restored database files. */
   restart: (reason: string) => void;
@@ -31,6 +27,7 @@ export interface RestorerOptions {
 const initialState: RestoreState = { failed: '', found: null, made: null };
 /** Delay before a failed restore is retried, in milliseconds. */
 const retryDelayMs = 3_000;
+const startLoader = createChildProcessStarter<RestoreLoaderReport>('loader');
 
 export class LocalStoreRestorer implements BackupRestorer {
   private readonly staging: RestoreStagingDirectory;
@@ -76,23 +73,15 @@ export class LocalStoreRestorer implements BackupRestorer {
     const { dataDir, clusterId, limits, clock } = this.options;
     const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
     const idempotencyLimits = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
-    const loaderTask: RestoreLoaderTask = {
-      specJson,
-      command,
-      dataDir,
-      clusterId,
-      limits: idempotencyLimits,
-    };
+    const loaderTask = { specJson, command, dataDir, clusterId, limits: idempotencyLimits };
     const task = JSON.stringify(loaderTask);
     if (this.task === task && (this.child !== null || clock.now() < this.retryAt)) return;
     this.child?.end();
     this.task = task;
     const made = command === null ? null : { ...command, loaded: 0, storeId: '' };
     this.state = { ...this.state, failed: '', made };
-    this.child = forkChildProcess(
-      'loader',
-      (message) => {
-        const report = message as RestoreLoaderReport;
+    this.child = startLoader(
+      (report) => {
         this.onReport(report);
         if (report.type === 'failed' || report.type === (command === null ? 'found' : 'whole')) this.close();
       },

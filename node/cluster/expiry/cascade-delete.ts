@@ -30,6 +30,7 @@ import {
 } from '../../../core/replication/primary/dependent-key-operations.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import { transactionOpDefaults } from '../../service/store-operations.js';
 import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
 import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 
@@ -57,7 +58,6 @@ interface Cascade {
  */
 const timeoutMs = 5_000;
 const noBytes = new Uint8Array(0);
-export const blankTransactionOpFields = { contentType: '', value: noBytes, by: 0, min: null, max: null };
 const consistency = 'linearizable' as const;
 
 export class CascadeDeleter {
@@ -217,15 +217,11 @@ export class CascadeDeleter {
   private submit({ partition, epoch }: Cascade, batch: Transaction, done: BatchCallback): void {
     // The remaining dependents are not committed yet.
     if (batch.operations.length === 0) return done('later');
-    this.local.write(
-      partition,
-      epoch,
-      toInternalTransaction(batch.operations, batch.conditions),
-      (outcome) => {
-        if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
-        else done(outcome.type === 'applied' ? 'done' : 'later');
-      },
-    );
+    const operation = toInternalTransaction(batch.operations, batch.conditions);
+    this.local.write(partition, epoch, operation, (outcome) => {
+      if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
+      else done(outcome.type === 'applied' ? 'done' : 'later');
+    });
   }
 }
 
@@ -263,27 +259,20 @@ function addsDependents(operation: WriteOperation): boolean {
  * deleted together with it. Added conditions make the transaction fail if `owner` has changed or has gained
  * dependent keys in the meantime. The caller then retries.
  */
-function addDependentDeletes(
-  batch: Transaction,
-  owner: OwnerKeyWithDependents,
-  { rows, next }: RangeChunk,
-): void {
+function addDependentDeletes(batch: Transaction, owner: OwnerKeyWithDependents, chunk: RangeChunk): void {
   const { conditions, operations } = batch;
   const { key, version, dueAt } = owner;
-  const [marker, ...dependents] = rows;
+  const [marker, ...dependents] = chunk.rows;
   if (marker === undefined) return;
   if (version !== null) conditions.push({ key, version, exists: true });
-  if (dueAt !== null) operations.push({ ...blankTransactionOpFields, type: 'close', key, by: dueAt });
-  for (const row of dependents)
-    operations.push({
-      ...blankTransactionOpFields,
-      type: 'endTied',
-      key: parseDependentKey(row.key, key),
-      value: key,
-    });
-  if (next !== null) return;
+  if (dueAt !== null) operations.push({ ...transactionOpDefaults, type: 'close', key, by: dueAt });
+  for (const row of dependents) {
+    const dependentKey = parseDependentKey(row.key, key);
+    operations.push({ ...transactionOpDefaults, type: 'endTied', key: dependentKey, value: key });
+  }
+  if (chunk.next !== null) return;
   conditions.push({ key: dependentsMarkerKey(key), version: marker.version, exists: true });
-  operations.push({ ...blankTransactionOpFields, type: 'delete', key: dependentsMarkerKey(key) });
+  operations.push({ ...transactionOpDefaults, type: 'delete', key: dependentsMarkerKey(key) });
 }
 
 /**

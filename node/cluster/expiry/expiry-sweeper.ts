@@ -17,13 +17,9 @@ import type { TransactionOperation } from '../../../core/protocol/model/transact
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import { transactionOpDefaults } from '../../service/store-operations.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
-import {
-  CascadeDeleter,
-  blankTransactionOpFields,
-  scanRangeUpToLimit,
-  toInternalTransaction,
-} from './cascade-delete.js';
+import { CascadeDeleter, scanRangeUpToLimit, toInternalTransaction } from './cascade-delete.js';
 import { interceptWrites } from '../intercept-writes.js';
 
 const retryMs = 500;
@@ -114,11 +110,8 @@ export class ExpirySweeper {
   private checkpointClock(partition: number): void {
     const epoch = this.ledEpochs.get(partition);
     if (epoch === undefined) return;
-    const operation: TransactionOperation = {
-      ...blankTransactionOpFields,
-      type: 'checkpointClock',
-      key: clockTickPlaceholderKey,
-    };
+    const key = clockTickPlaceholderKey;
+    const operation: TransactionOperation = { ...transactionOpDefaults, type: 'checkpointClock', key };
     this.local.write(partition, epoch, toInternalTransaction([operation]), () => undefined);
   }
 
@@ -163,8 +156,8 @@ export class ExpirySweeper {
     const claims: TransactionOperation[] = [];
     for (const { at, key } of due) {
       const job = claimNameToJobKey(key);
-      if (job === null) keys.push({ ...blankTransactionOpFields, type: 'end', key, by: at });
-      else claims.push({ ...blankTransactionOpFields, type: 'release', key: job, by: at });
+      if (job === null) keys.push({ ...transactionOpDefaults, type: 'end', key, by: at });
+      else claims.push({ ...transactionOpDefaults, type: 'release', key: job, by: at });
     }
     const batches = keys.length > 0 ? [keys] : [];
     for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)

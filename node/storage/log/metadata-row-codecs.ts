@@ -5,8 +5,8 @@
 import type {
   AcknowledgedPosition,
   BootRecord,
-  EpochStart,
   PeerBootRecord,
+  RecoveredReplica,
 } from '../../../core/protocol/messages/log-writer-command.js';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
@@ -39,17 +39,12 @@ export interface LocalStoreOwnerRow {
   changes: number;
 }
 
-export interface ReplicaRow {
-  partition: number;
-  promisedEpoch: number;
-  syncedEpoch: number;
-  epochStarts: EpochStart[];
-  baseSeq: number;
-  commitSeq: number;
+/** The fields of a recovered replica that are computed at startup instead of being stored in its row. */
+type ComputedField = 'lastSeq' | 'appliedSeq' | 'appliedLogTime' | 'tail' | 'leftSeq' | 'logBytes';
+
+export interface ReplicaRow extends Omit<RecoveredReplica, ComputedField> {
   snapshotNumber: number;
   firstRecord: number;
-  lostLog: boolean;
-  acks: AcknowledgedPosition[];
 }
 
 type StoreFields = [string, string, number, number, number, number, Uint8Array | null];
@@ -147,11 +142,8 @@ export function decodePeerBootRow(columns: PeerBootColumns, name: string): PeerB
   return { id, storeId, bootCount, runId };
 }
 
-export function encodeStoreOwnershipRow({
-  worker,
-  deploymentId,
-  changes,
-}: LocalStoreOwnerRow): StoreOwnershipColumns {
+export function encodeStoreOwnershipRow(row: LocalStoreOwnerRow): StoreOwnershipColumns {
+  const { worker, deploymentId, changes } = row;
   return [worker, deploymentId, changes, checksumOfFields([worker, deploymentId, changes])];
 }
 
@@ -167,12 +159,8 @@ export function encodeBootRecordRow({ bootCount, runId, startPosition }: BootRec
 }
 
 /** Decodes a row that records one start of this worker's process. Returns null if the row is corrupt. */
-export function decodeBootRecordRow([
-  bootCount,
-  runId,
-  startPosition,
-  checksum,
-]: BootRecordColumns): BootRecord | null {
+export function decodeBootRecordRow(columns: BootRecordColumns): BootRecord | null {
+  const [bootCount, runId, startPosition, checksum] = columns;
   const isIntact = checksum === checksumOfFields([bootCount, runId, startPosition]);
   return isIntact ? { bootCount, runId, startPosition } : null;
 }

@@ -23,6 +23,7 @@ import {
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
+import type { ReceivedSnapshotChunk } from '../../../core/replication/state/replica-effect.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
@@ -71,16 +72,7 @@ export interface EntryBatchToApply {
 }
 
 /** Identifies one chunk of a snapshot transfer. */
-export interface StagedChunkId {
-  number: number;
-  atSeq: number;
-  chunk: number;
-  last: boolean;
-}
-
-export interface StagedSnapshotChunk extends StagedChunkId {
-  rows: Uint8Array;
-}
+type StagedChunkId = Omit<ReceivedSnapshotChunk, 'rows'>;
 
 export type ApplyOutcome = 'applied' | 'full';
 export type ChunkStagingOutcome = 'staged' | 'full' | 'malformed';
@@ -252,7 +244,7 @@ export class TableFile {
    *
    * @throws StorageError
    */
-  stage(partition: number, chunk: StagedSnapshotChunk): ChunkStagingOutcome {
+  stage(partition: number, chunk: ReceivedSnapshotChunk): ChunkStagingOutcome {
     const records = parseSnapshotChunk(partition, chunk.atSeq, chunk.rows);
     return records === null ? 'malformed' : this.stageRecords(partition, chunk, records);
   }

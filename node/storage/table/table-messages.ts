@@ -2,8 +2,9 @@
  * Messages between `TableStore` and the table thread. Each request with an `id` gets exactly one response.
  */
 import type { Limits } from '../../../core/limits.js';
+import type { ReceivedSnapshotChunk } from '../../../core/replication/state/replica-effect.js';
 import type { AppliedPosition } from '../../ports.js';
-import type { ApplyOutcome, StagedSnapshotChunk, ChunkStagingOutcome } from './table-file.js';
+import type { ApplyOutcome, ChunkStagingOutcome } from './table-file.js';
 
 export interface TableWriterData {
   path: string;
@@ -22,7 +23,7 @@ export type TableRequest =
   | { type: 'openSnapshot'; id: number; partition: number }
   | { type: 'readSnapshot'; id: number; handle: number; maxBytes: number }
   | { type: 'closeSnapshot'; handle: number }
-  | { type: 'stage'; id: number; partition: number; chunk: StagedSnapshotChunk }
+  | { type: 'stage'; id: number; partition: number; chunk: ReceivedSnapshotChunk }
   | { type: 'installSnapshot'; id: number; partition: number; stageNumber: number }
   | { type: 'drop'; id: number; partition: number }
   | { type: 'close'; id: number };

@@ -6,25 +6,25 @@ import type Database from 'better-sqlite3';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
 
-export interface TableReplica {
+/** One stored copy of a partition's rows. */
+interface PartitionCopy {
   partition: number;
   slot: number;
-  appliedSeq: number;
   appliedLogTime: number;
   idempotencyCount: number;
+}
+
+export interface TableReplica extends PartitionCopy {
+  appliedSeq: number;
   /** Number of the snapshot that the partition was last installed from, or 0 if it was built from the log. */
   snapshotNumber: number;
 }
 
-export interface StagedSnapshot {
-  partition: number;
+export interface StagedSnapshot extends PartitionCopy {
   number: number;
-  slot: number;
   atSeq: number;
   nextChunk: number;
   complete: boolean;
-  appliedLogTime: number;
-  idempotencyCount: number;
 }
 
 type ReplicaColumns = [number, number, number, number, number, number];

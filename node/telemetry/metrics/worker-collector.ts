@@ -4,7 +4,7 @@ import type { LeaderState } from '../../../core/replication/state/leader.js';
 import { sumEntryBytesUpToSeq, type Replica } from '../../../core/replication/state/replica.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
-import type { ConfigRejectionTracker } from '../status/rejected-configuration.js';
+import type { WorkerTelemetrySources } from '../status/status-providers.js';
 import type { Worker } from '../../replica/worker.js';
 import {
   accessMetrics,
@@ -17,14 +17,8 @@ import { stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import type { StorageStats } from '../../storage/storage-stats.js';
 
-export interface WorkerMetricsSource {
-  id: WorkerId;
-  worker: Worker;
+export interface WorkerMetricsSource extends WorkerTelemetrySources {
   peers: { loadOf(peer: WorkerId): { queuedBytes: number; idleForMs: number } | null };
-  isLeaving: () => boolean;
-  rejected: ConfigRejectionTracker;
-  /** Returns the monotonic time in milliseconds. */
-  now: () => number;
 }
 
 type Gauge = typeof replicationMetrics.replicas;

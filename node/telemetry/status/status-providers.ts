@@ -17,22 +17,26 @@ import type { HealthProbes } from '../../../platform/http/probe-routes.js';
 import { fetchInternalJson } from '../../../platform/http/internal-client.js';
 import { decodeKey } from '../../service/json-fields.js';
 
-export interface StatusSources {
+/** The state of a worker that both its status endpoints and its metrics read. */
+export interface WorkerTelemetrySources {
   id: WorkerId;
   worker: Worker;
+  isLeaving: () => boolean;
+  rejected: ConfigRejectionTracker;
+  /** Returns the monotonic time in milliseconds. */
+  now: () => number;
+}
+
+export interface StatusSources extends WorkerTelemetrySources {
   /** Returns the process ID of a peer, or null if it is not connected. */
   pidOf: (peer: WorkerId) => number | null;
-  isLeaving: () => boolean;
   /** Returns true if access control is enabled but no access policy is loaded. */
   isPolicyMissing: () => boolean;
   tls: { readonly mode: TlsMode; readonly isCertificateMissing: boolean };
-  rejected: ConfigRejectionTracker;
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
   /** Tracks the age of pending partition reconfigurations. It is updated with each new ring configuration. */
   reconfigurations: PendingReconfigurations;
-  /** Returns the monotonic time in milliseconds. */
-  now: () => number;
   activity: WorkerActivitySource;
 }
 

@@ -12,6 +12,7 @@ import {
 import type { QuarantineTotals } from '../../../core/protocol/model/quarantine.js';
 import { safeReplicationFactor } from '../../../core/ring/replication-factor.js';
 import { partitionOf } from '../../../core/ring/hash.js';
+import type { PartitionStateCounts, WorkerOverview } from '../../../core/status-snapshot/cluster-snapshot.js';
 import type { WorkerActivityReport } from './worker-activity-report.js';
 import type { ConfigurationRejection } from './rejected-configuration.js';
 import { decodeKey } from '../../service/json-fields.js';
@@ -33,28 +34,10 @@ export interface StatusProviders {
 
 export type WorkerState = 'ready' | 'unreachable' | 'draining';
 
-export interface WorkerStatus {
-  id: WorkerId;
-  url: string;
+export interface WorkerStatus extends Pick<WorkerOverview, 'id' | 'url' | 'zone' | 'primaries' | 'replicas'> {
   /** Process ID. Known only for this worker and its connected peers. */
   pid: number | null;
   state: WorkerState;
-  zone: string;
-  primaries: number;
-  replicas: number;
-}
-
-export interface PartitionTotals {
-  total: number;
-  /** Partitions with at least as many reachable voters as the replication factor. */
-  fullyReplicated: number;
-  underReplicated: number;
-  /** Partitions with too few reachable voters, or with a stalled reconfiguration. */
-  withoutQuorum: number;
-  /** Partitions with fewer than three voters, regardless of the configured replication factor. */
-  lowReplicationFactor: number;
-  /** Partitions that are being reconfigured or are rebuilding a replica. */
-  moving: number;
 }
 
 export interface StatusResponse {
@@ -65,7 +48,11 @@ export interface StatusResponse {
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
   workers: WorkerStatus[];
-  partitions: PartitionTotals;
+  /**
+   * Only voters that this worker can reach are counted. A partition with a stalled reconfiguration counts as
+   * `withoutQuorum`.
+   */
+  partitions: PartitionStateCounts;
   /**
    * The number and size of the responding worker's quarantined local stores (database files that were taken
    * out of use).
@@ -129,7 +116,7 @@ export interface LocalWorkerState {
 /** Age at which a pending reconfiguration counts as stalled, in milliseconds. */
 const reconfigurationMs = 10_000;
 
-const noPartitions: Readonly<PartitionTotals> = {
+const noPartitions: Readonly<PartitionStateCounts> = {
   total: 0,
   fullyReplicated: 0,
   underReplicated: 0,
@@ -177,7 +164,7 @@ function countPartition(
   record: PartitionRecord,
   usable: number,
   replicationFactor: number,
-  totals: PartitionTotals,
+  totals: PartitionStateCounts,
 ): void {
   totals.total += 1;
   if (usable < commitQuorumSize(record.voters.length)) totals.withoutQuorum += 1;

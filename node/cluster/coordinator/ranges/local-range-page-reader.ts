@@ -3,15 +3,19 @@
  * few rows are read from each partition. If the merged rows do not fill the page, reading continues in the
  * partition that has advanced least in key order.
  */
+import { Buffer } from 'node:buffer';
 import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
 import { toKeyString } from '../../../../core/protocol/wire/log-entry.js';
 import { internalKeyToDataKey, isInternalKey } from '../../../../core/protocol/model/expiry.js';
-import { keyspaceEnd } from '../../../../core/protocol/model/key-range.js';
-import type { ReadOutcome } from '../../../../core/protocol/model/operation.js';
+import { keyspaceEnd, unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
+import type { DelimiterGrouping } from '../../../../core/protocol/model/range-query.js';
+import type { NotAppliedOutcome, ReadOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   resumeBoundAfterRow,
   truncateRangeChunk,
   type PartitionRangeRead,
+  type RangeProjection,
+  type RangeReadOutcome,
   type RangeRequest,
   type RangeResponse,
   type RangeRow,
@@ -21,7 +25,6 @@ import { thresholds } from '../../../../core/performance-thresholds.js';
 import type { LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js';
-import { PartitionScan } from './partition-scan.js';
 
 /**
  * Safety factor for the number of rows that a key listing first reads from each partition. The base number is
@@ -41,6 +44,95 @@ const valueReadCost = 10;
 
 /** The partitions that rejected a read, each with the reason. */
 type Rejections = RangeResponse['refused'];
+
+/** Maximum number of keys to scan per table read when counting the keys in a range. */
+const countBatchSize = 20_000;
+
+/** The scan state of a range read in one local partition. */
+class PartitionScan {
+  readonly rows: RangeRow[] = [];
+  count = 0;
+  rejection: NotAppliedOutcome | null = null;
+  private bytes = 0;
+
+  constructor(
+    readonly partition: number,
+    readonly epoch: number,
+    private readonly request: RangeRequest,
+    private readonly wanted: RangeProjection,
+    /** The key at which the scan resumes, or null if it has reached the end of the range. */
+    public next: Uint8Array | null,
+    /**
+     * Number of rows to collect before the scan pauses so that its results can be merged with other
+     * partitions'.
+     */
+    public rowTarget: number,
+  ) {}
+
+  get isSettled(): boolean {
+    if (this.next === null || this.rejection !== null) return true;
+    return this.rows.length >= this.rowTarget || this.isFull;
+  }
+
+  /** True if the values have reached the response size limit. */
+  get isFull(): boolean {
+    return this.bytes >= this.request.bytesMax;
+  }
+
+  /** Returns the parameters of the range read that continues this scan at the key `next`. */
+  nextRead(next: Uint8Array): PartitionRangeRead {
+    const { start, end, isReverse, bytesMax, consistency } = this.request;
+    return {
+      range: unreadKeyRange({ start, end }, next, isReverse),
+      wanted: this.wanted,
+      isReverse,
+      limit: this.wanted === 'count' ? countBatchSize : this.rowTarget - this.rows.length,
+      bytesMax: bytesMax - this.bytes,
+      consistency,
+    };
+  }
+
+  addOutcome(outcome: RangeReadOutcome): void {
+    if (outcome.type === 'notApplied') {
+      this.rejection = outcome;
+      return;
+    }
+    this.next = outcome.next;
+    this.count += outcome.count;
+    for (const row of outcome.rows) this.add(groupByDelimiter(row, this.request));
+  }
+
+  private add(row: RangeRow): void {
+    const last = this.rows.at(-1);
+    if (row.version === null) {
+      // Skip the remaining keys with this common prefix.
+      const resumeAt = resumeBoundAfterRow(row, this.request.isReverse);
+      if (this.next !== null) this.next = this.furthest(this.next, resumeAt);
+      if (last?.version === null && toKeyString(last.key) === toKeyString(row.key)) return;
+    }
+    this.rows.push(row);
+    this.bytes += row.value.length;
+  }
+
+  private furthest(a: Uint8Array, b: Uint8Array | null): Uint8Array | null {
+    if (b === null) return null;
+    return toKeyString(a) > toKeyString(b) === this.request.isReverse ? b : a;
+  }
+}
+
+const noValue = new Uint8Array(0);
+
+/**
+ * Returns the row that represents a key in a hierarchical listing: the key's own row, or one for its common
+ * prefix.
+ */
+function groupByDelimiter(row: RangeRow, { prefix, delimiter }: DelimiterGrouping): RangeRow {
+  if (delimiter.length === 0) return row;
+  const key = Buffer.from(row.key.buffer, row.key.byteOffset, row.key.length);
+  const at = key.indexOf(delimiter, prefix.length);
+  if (at < 0) return row;
+  return { key: row.key.subarray(0, at + delimiter.length), version: null, contentType: '', value: noValue };
+}
 
 export class LocalRangePageReader {
   private readonly scans: PartitionScan[];

@@ -5,7 +5,7 @@
  */
 import { decode, encode } from '../../../../core/protocol/wire/wire.js';
 import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
-import type { NotAppliedReason } from '../../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   rangeRequestCodec,
   rangeResponseCodec,
@@ -41,10 +41,7 @@ const marginDeviations = 4;
 
 type Partitions = RangeRequest['partitions'];
 
-interface Failure {
-  reason: NotAppliedReason;
-  detail: string;
-}
+type Failure = Pick<NotAppliedOutcome, 'reason' | 'detail'>;
 
 const notRequested: Failure = { reason: 'unavailable', detail: 'not attempted yet' };
 const noRing: Failure = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
