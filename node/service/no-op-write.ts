@@ -12,8 +12,9 @@
 import { defaultLimits } from '../../core/limits.js';
 import { clockTickPlaceholderKey } from '../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
+import { transactionOpDefaults } from '../../core/protocol/model/transaction.js';
 import type { KvBackend } from '../ports.js';
-import { transactionOpDefaults, encodeTransactionWrite, type WriteResult } from './store-operations.js';
+import { encodeTransactionWrite, type WriteResult } from './store-operations.js';
 
 interface Identity {
   key: Uint8Array;

@@ -13,6 +13,7 @@ import type {
   WriteOutcome,
 } from '../../core/protocol/model/operation.js';
 import {
+  transactionOpDefaults,
   maxRequestOverheadBytes,
   decodeTransactionResult,
   encodeTransaction,
@@ -61,9 +62,6 @@ export interface PreconditionFailed {
 export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' } | StoreFailure;
 
 const noValue = new Uint8Array(0);
-
-/** The default fields of a transaction operation. */
-export const transactionOpDefaults = { contentType: '', value: noValue, by: 0, min: null, max: null };
 
 /**
  * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.

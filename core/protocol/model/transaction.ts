@@ -199,3 +199,12 @@ export function keysReadByJobOperation({ type, key }: TransactionOperation): Uin
 function mayBeClaimed({ type }: TransactionOperation, operations: readonly TransactionOperation[]): boolean {
   return type === 'release' || type === 'defer' || (type === 'expire' && operations.length === 1);
 }
+
+/** Default values for the fields that a {@link TransactionOperation} of a given type does not use. */
+export const transactionOpDefaults = {
+  contentType: '',
+  value: new Uint8Array(0),
+  by: 0,
+  min: null,
+  max: null,
+};

@@ -18,6 +18,7 @@ import {
   dependentRecordRange,
 } from '../../../core/protocol/model/dependent-keys.js';
 import {
+  transactionOpDefaults,
   encodeTransaction,
   transactionItemsMax,
   tryDecodeTransaction,
@@ -30,7 +31,6 @@ import {
 } from '../../../core/replication/primary/dependent-key-operations.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
-import { transactionOpDefaults } from '../../service/store-operations.js';
 import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
 import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 

@@ -13,11 +13,13 @@ import {
 } from '../../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
-import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import {
+  transactionOpDefaults,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
-import { transactionOpDefaults } from '../../service/store-operations.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
 import { CascadeDeleter, scanRangeUpToLimit, toInternalTransaction } from './cascade-delete.js';
 import { interceptWrites } from '../intercept-writes.js';

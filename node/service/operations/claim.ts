@@ -2,12 +2,11 @@
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
-import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
+import { transactionOpDefaults, type TransactionRow } from '../../../core/protocol/model/transaction.js';
 import type { WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
-  transactionOpDefaults,
   idempotencyConflictResult,
   runTransaction,
   incompleteResultFailure,

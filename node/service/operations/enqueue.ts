@@ -1,11 +1,13 @@
 /** Adds a job to a queue. */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
-import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import {
+  transactionOpDefaults,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
-  transactionOpDefaults,
   runTransaction,
   incompleteResultFailure,
   type AppliedWrite,

@@ -1,9 +1,11 @@
 /** Adds to an integer that is stored as text. An absent key counts as 0. */
-import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import {
+  transactionOpDefaults,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   toTransactionConditions,
-  transactionOpDefaults,
   runTransaction,
   incompleteResultFailure,
   type AppliedWrite,

@@ -1,9 +1,9 @@
 /** Moves one dead-lettered job back to its queue. */
+import { transactionOpDefaults } from '../../../core/protocol/model/transaction.js';
 import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   classifyTransactionOutcome,
-  transactionOpDefaults,
   encodeTransactionWrite,
   incompleteResultFailure,
   type AppliedWrite,

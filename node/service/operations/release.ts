@@ -3,14 +3,12 @@ import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
-import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
-import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   transactionOpDefaults,
-  runTransaction,
-  type AppliedWrite,
-  type TransactionFailure,
-} from '../store-operations.js';
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction.js';
+import type { Operation, IdempotentCommand } from '../operation.js';
+import { runTransaction, type AppliedWrite, type TransactionFailure } from '../store-operations.js';
 import { checkKeyLengthForTtl, malformedQueryError, readWritePermissionsOf } from '../write.js';
 
 export interface ReleaseCommand extends IdempotentCommand {

@@ -2,11 +2,11 @@
  * Extends the TTL of a key, or the time for which a queue job stays reserved for the client that claimed it.
  * A renewal changes neither the value nor the version.
  */
+import { transactionOpDefaults } from '../../../core/protocol/model/transaction.js';
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   buildSingleKeyTransaction,
-  transactionOpDefaults,
   decodeTransactionOutcome,
   type AppliedWrite,
   type PreconditionFailed,

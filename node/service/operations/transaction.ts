@@ -6,6 +6,7 @@ import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import {
+  transactionOpDefaults,
   transactionDataFormat,
   transactionItemsMax,
   type Transaction,
@@ -23,7 +24,6 @@ import {
 } from '../write.js';
 import { malformedBodyError, notAppliedError } from '../json-fields.js';
 import {
-  transactionOpDefaults,
   idempotencyConflictResult,
   buildPutOperations,
   runTransaction,

@@ -2,9 +2,9 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { transactionOpDefaults, encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
-import { transactionOpDefaults, toStoreOperation } from '../../../node/service/store-operations.js';
+import { toStoreOperation } from '../../../node/service/store-operations.js';
 import { noWriteCondition, type Condition } from '../../../node/service/write.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { CoordinatorHarness } from './coordinator-harness.js';
